@@ -3,14 +3,14 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Version of an object; a write names the one it was made from. <c>{}</c> is 0.</summary>
+/// <summary>An object's version. A write specifies the version that it is based on. <c>{}</c> is 0.</summary>
 public sealed record ObjectVersionDto
 {
     [JsonIgnore(Condition = WhenWritingDefault)]
     public ulong Index { get; set; }
 }
 
-/// <summary>Body of every answer from 400 up.</summary>
+/// <summary>The body of every response with status 400 or above.</summary>
 public sealed record ErrorDto
 {
     [JsonPropertyName("message")]
@@ -41,5 +41,5 @@ public sealed record PlatformDto
     public string? Os { get; set; }
 }
 
-/// <summary>An object without members: the mode <c>Global</c> and other marks by presence.</summary>
+/// <summary>An empty object whose presence selects an option, such as the mode <c>Global</c>.</summary>
 public sealed record EmptyDto;

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Times as RFC 3339 in UTC with <c>Z</c>; null reads as no time (year 1), as Go has it.</summary>
+/// <summary>Times as RFC 3339 in UTC with <c>Z</c>. Null is read as the zero time (year 1), as in Go.</summary>
 internal sealed class Rfc3339Converter : JsonConverter<DateTimeOffset>
 {
     public override bool HandleNull => true;
@@ -15,7 +15,7 @@ internal sealed class Rfc3339Converter : JsonConverter<DateTimeOffset>
         writer.WriteStringValue(value.UtcDateTime);
 }
 
-// A client may send null for any field: Go leaves such a field at zero, so do these.
+// A client may send null for any field. Like Go, these converters read null as the zero value.
 
 internal sealed class LenientUlongConverter : JsonConverter<ulong>
 {

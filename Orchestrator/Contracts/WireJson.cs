@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.Contracts;
 
 /// <summary>
-/// The one way contracts become JSON and back: Docker's names, null members left out unless Docker always shows them,
-/// unknown members ignored, names read without regard to case.
+/// JSON serialization of all contracts, with Docker's names. Null members are omitted unless Docker always includes
+/// them. Unknown members are ignored, and names are read case-insensitively.
 /// </summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata, // with converters, generated writers are never called

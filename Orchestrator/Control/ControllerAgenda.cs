@@ -3,22 +3,22 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control;
 
 /// <summary>
-/// What one controller has to look at, and when. Whoever drives it says how late it is, by a clock that nobody sets,
-/// and what became of its decisions.
+/// The work queue of one controller. The caller supplies the time from a monotonic clock, and reports the outcome of
+/// each decision.
 /// </summary>
 internal sealed class ControllerAgenda(IController controller, Func<double> chance)
 {
-    /// <summary>A timer holds some weeks only, and the host's clock may be set: look again this often.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
+    /// <summary>Caps each wait: timers are limited to a few weeks, and the wall clock may be changed.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
-    /// <summary>A decision that was overtaken is made again soon; one that is refused for ever costs little.</summary>
+    /// <summary>A conflict is retried quickly, while a permanently rejected decision costs little.</summary>
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(10));
 
     private readonly WorkQueue<string> _queue = new();
     private readonly Dictionary<string, int> _refusals = new(StringComparer.Ordinal);
     private StateSnapshot _before = StateSnapshot.Empty;
 
-    /// <summary>When there is something to look at though nothing changes; null when there is not.</summary>
+    /// <summary>When the next key is due without any state change; null if none is queued.</summary>
     public DateTimeOffset? NextDue => _queue.NextDue;
 
     public void Follow(StateChange change, DateTimeOffset now)
@@ -39,9 +39,9 @@ internal sealed class ControllerAgenda(IController controller, Func<double> chan
 
     public IReadOnlyList<string> TakeDue(DateTimeOffset now) => _queue.TakeDue(now);
 
-    /// <param name="context">its time is that of the host, which the state's moments are of</param>
-    /// <param name="key">one that was due</param>
-    /// <param name="now">by the agenda's own clock</param>
+    /// <param name="context">carries wall-clock time, like the timestamps in the state</param>
+    /// <param name="key">a due key</param>
+    /// <param name="now">monotonic time</param>
     public ImmutableArray<Transaction> Decide(ReconcileContext context, string key, DateTimeOffset now)
     {
         var decision = controller.Decide(context, key);
@@ -51,19 +51,19 @@ internal sealed class ControllerAgenda(IController controller, Func<double> chan
     }
 
     /// <param name="decided">keys that were due</param>
-    /// <param name="refused">those of them whose decisions have had no effect, or not all: they are made again</param>
-    /// <param name="now">by the agenda's own clock</param>
+    /// <param name="refused">the keys whose decisions were not fully applied; they are retried</param>
+    /// <param name="now">monotonic time</param>
     public void Settle(IReadOnlyList<string> decided, IReadOnlyList<string> refused, DateTimeOffset now)
     {
         foreach (var key in decided.Except(refused, StringComparer.Ordinal))
             _refusals.Remove(key);
         foreach (var key in refused)
         {
-            var inARow = _refusals[key] = _refusals.GetValueOrDefault(key) + 1;
-            _queue.Add(key, DueAt(Retry.Delay(inARow, chance()), now));
+            var consecutive = _refusals[key] = _refusals.GetValueOrDefault(key) + 1;
+            _queue.Add(key, DueAt(Retry.Delay(consecutive, chance()), now));
         }
     }
 
     private static DateTimeOffset DueAt(TimeSpan wait, DateTimeOffset now) =>
-        now + (wait < LongestWait ? wait : LongestWait);
+        now + (wait < MaxWait ? wait : MaxWait);
 }

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control;
 
-/// <summary>What the leader's controllers count.</summary>
+/// <summary>Metrics of the leader's controllers.</summary>
 internal static class ControllerInstruments
 {
     public static readonly Histogram<double> Decisions = Instruments.Seconds(
@@ -16,10 +16,9 @@ internal static class ControllerInstruments
     private static readonly Counter<long> Restarts = Instruments.Count(
         "swarmnet_task_restarts_total", "Tasks that this leader created to replace failed tasks");
 
-    /// <summary>The transaction has come into force.</summary>
-    public static void CountRestarts(Transaction made)
+    public static void CountRestarts(Transaction committed)
     {
-        foreach (var change in made.Changes)
+        foreach (var change in committed.Changes)
             if (change is { BasedOn: 0, Value: ServiceTask { Restart.Failures: > 0 } })
                 Restarts.Add(1);
     }

@@ -3,7 +3,7 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control;
 
-/// <summary>One kind of decision that <c>ControllerLoop</c> keeps making.</summary>
+/// <summary>A reconciler that <c>ControllerLoop</c> runs.</summary>
 public interface IController
 {
     string Name { get; }
@@ -14,11 +14,11 @@ public interface IController
     /// </summary>
     TableSet Watches { get; }
 
-    /// <summary>What to look at again after a change.</summary>
-    /// <param name="before">the state the last call saw: names what deleted objects belonged to</param>
+    /// <summary>The keys to reconcile after a change.</summary>
+    /// <param name="before">the state at the previous call, to find the owners of deleted objects</param>
     IEnumerable<string> KeysOf(StateChange change, StateSnapshot before);
 
-    /// <summary>Decides for one key. Parts are proposed independently of each other, each as a whole.</summary>
+    /// <summary>Reconciles one key. Each part is proposed as an independent transaction.</summary>
     ControllerDecision Decide(ReconcileContext context, string key);
 
     /// <summary>Something other than the state needs a decision for the key. <see cref="Decide"/> follows.</summary>
@@ -30,11 +30,11 @@ public interface IController
 public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateTimeOffset? WakeAt)
 {
     /// <summary>
-    /// Changes of one part, so that no log entry grows without bound: at its longest texts a task's row has some 10 KB.
+    /// Limits the changes per part, and so the size of a log entry. A task's row can reach about 10 KB.
     /// </summary>
-    internal const int MostInOnePart = 500;
+    internal const int MaxPartSize = 500;
 
-    /// <summary>Splits between slots only: what belongs together stays together.</summary>
+    /// <summary>Splits only between slots, so that the changes of one slot stay atomic.</summary>
     public static ControllerDecision Of(Decision decision)
     {
         var conditions = decision.Changes.Where(change => change.Kind == ChangeKind.Require).ToArray();
@@ -42,7 +42,7 @@ public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateT
         var part = new List<Change>();
         foreach (var change in decision.Changes.Where(change => change.Kind != ChangeKind.Require))
         {
-            if (part.Count >= MostInOnePart && !AreOfOneSlot(part[^1], change))
+            if (part.Count >= MaxPartSize && !HaveSameSlot(part[^1], change))
             {
                 parts.Add(new Transaction { Changes = [.. conditions, .. part] });
                 part.Clear();
@@ -54,19 +54,17 @@ public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateT
         return new(parts.ToImmutable(), decision.WakeAt);
     }
 
-    private static bool AreOfOneSlot(Change one, Change other) =>
+    private static bool HaveSameSlot(Change one, Change other) =>
         one.Value is ServiceTask first && other.Value is ServiceTask second && first.Place == second.Place;
 }
 
-/// <summary>
-/// What a reconciler wants: changes that belong together, and when to look again although nothing changed.
-/// </summary>
+/// <summary>A reconciler's result: related changes, and when to reconcile again without a state change.</summary>
 public sealed record Decision(ImmutableArray<Change> Changes, DateTimeOffset? WakeAt)
 {
     public static Decision Nothing { get; } = new([], null);
 }
 
-/// <summary>Everything a reconciler may know.</summary>
+/// <summary>All inputs of a reconciler.</summary>
 public sealed record ReconcileContext(StateSnapshot State, DateTimeOffset Now, IdSource Ids)
 {
     public UsageSnapshot Usage { get; init; } = UsageSnapshot.Empty;

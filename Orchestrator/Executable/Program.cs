@@ -17,7 +17,7 @@ return args switch
     _ => await CliApplication.RunAsync(args, HostCommands(), OfflineDoctor.RunAsync, CancellationToken.None),
 };
 
-// Made only when asked for: most runs are short commands of a terminal.
+// Created lazily: most invocations are short CLI commands.
 static IEnumerable<Command> HostCommands()
 {
     yield return DaemonCommand.Create();

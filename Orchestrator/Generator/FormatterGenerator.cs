@@ -4,8 +4,8 @@ using Microsoft.CodeAnalysis;
 namespace Orchestrator.Generator;
 
 /// <summary>
-/// Makes the MessagePack formatters of records and unions when they are compiled, so that nothing looks at types when
-/// the program runs. What cannot be written is an error of the compiler.
+/// Generates the MessagePack formatters of records and unions at compile time, so that no reflection is needed.
+/// An unsupported type is a compile error.
 /// </summary>
 [Generator(LanguageNames.CSharp)]
 public sealed class FormatterGenerator : IIncrementalGenerator

@@ -1,6 +1,6 @@
 namespace Orchestrator.Generator;
 
-/// <summary>One formatter, as text: equal texts tell the compiler that nothing changed.</summary>
-/// <param name="Type">what it writes and reads</param>
-/// <param name="Name">its own, with its namespace</param>
+/// <summary>A formatter's source code. Value equality lets the compiler skip unchanged output.</summary>
+/// <param name="Type">the serialized type</param>
+/// <param name="Name">the formatter's fully qualified name</param>
 internal record struct FormatterSource(string Type, string Name, string Text);

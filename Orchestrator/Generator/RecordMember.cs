@@ -11,7 +11,7 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
     private readonly string _type = TypeForm.NameOf(property.Type);
     private readonly string? _formatter = TypeForm.FormatterOf(property.Type);
 
-    /// <summary>Its place in the record's array.</summary>
+    /// <summary>The index in the record's array.</summary>
     public int Slot => slot;
 
     /// <summary>The keyed properties of a record, its own and the inherited ones, by slot.</summary>
@@ -46,9 +46,7 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
             : $"default({_formatter}).Serialize(ref writer, {value}, options);";
     }
 
-    /// <summary>
-    /// A slot that is missing or nil keeps what the initializer says; a required member has none and gets the empty value.
-    /// </summary>
+    /// <summary>A missing or nil slot keeps the initializer's value; a required member gets the empty value.</summary>
     public string Read()
     {
         var value = TypeForm.NumberOf(property.Type) is { } number
@@ -59,7 +57,7 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
         return $"if (slots > {slot}{present}) {Set(value)}{missing}";
     }
 
-    /// <summary>The way to a setter that is for initializers only.</summary>
+    /// <summary>Declares an accessor for the init-only setter.</summary>
     public string Setter() => $"""
         [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_{property.Name}")]
             private static extern void Set{slot}({ByReference}{TypeForm.NameOf(property.ContainingType)} record, {_type} value);

@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis;
 
 namespace Orchestrator.Generator;
 
-/// <summary>What is wrong with a record, as an error of the compiler at the line that has to change.</summary>
+/// <summary>Reports an unsupported record as a compile error at the offending line.</summary>
 internal static class RefusedRecord
 {
     public static string Of(ISymbol symbol, string reason)

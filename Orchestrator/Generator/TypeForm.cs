@@ -2,12 +2,11 @@ using Microsoft.CodeAnalysis;
 
 namespace Orchestrator.Generator;
 
-/// <summary>How values of a type are written and read, as text of C#.</summary>
+/// <summary>Generates the C# fragments that serialize and deserialize a type.</summary>
 internal static class TypeForm
 {
     private const string Generics = "global::Orchestrator.Core.Serialization.";
 
-    /// <summary>As it is written in any file.</summary>
     public static string NameOf(ITypeSymbol type) => type.ToDisplayString(SymbolDisplayFormat.FullyQualifiedFormat);
 
     /// <summary>The struct that writes and reads the type; null when there is none.</summary>
@@ -31,15 +30,13 @@ internal static class TypeForm
         };
     }
 
-    /// <summary>Where the formatter of a record or a union is: beside the type.</summary>
+    /// <summary>The name of a record's or union's formatter, in the type's namespace.</summary>
     public static string FormatterNameOf(INamedTypeSymbol type) =>
         type.ContainingType is { } outer && FormatterNameOf(outer) is var around
             ? $"{around.Substring(0, around.Length - "Formatter".Length)}_{type.Name}Formatter"
             : $"{type.ContainingNamespace.ToDisplayString()}.{type.Name}Formatter";
 
-    /// <summary>
-    /// Of a number, an enum or a truth: the end of the names of the reader's methods; null for all others.
-    /// </summary>
+    /// <summary>The suffix of the reader method for a number, enum or bool; null for other types.</summary>
     public static string? NumberOf(ITypeSymbol type) =>
         ((type as INamedTypeSymbol)?.EnumUnderlyingType ?? type).SpecialType switch
         {
@@ -56,7 +53,7 @@ internal static class TypeForm
             _ => null,
         };
 
-    /// <summary>What a required member gets when the data lacks it; null when there is no such value.</summary>
+    /// <summary>The default for a missing required member; null if the type has none.</summary>
     public static string? EmptyOf(ITypeSymbol type)
     {
         if (IsUnion(type))

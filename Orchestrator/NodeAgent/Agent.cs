@@ -17,16 +17,15 @@ using Orchestrator.NodeAgent.Volumes;
 namespace Orchestrator.NodeAgent;
 
 /// <summary>
-/// The part of the daemon that runs tasks on this host, as the managers want it. Ending it, in whatever way, ends
-/// no task:
-/// the next one takes them up again.
+/// The part of the daemon that runs the tasks assigned to this host. Tasks keep running when the agent stops or
+/// crashes, and the next agent adopts them.
 /// </summary>
 public sealed partial class Agent : IDisposable
 {
-    /// <summary>A runtime that hangs does not keep the node from greeting its managers.</summary>
-    private static readonly TimeSpan FirstAnswer = TimeSpan.FromSeconds(3);
+    /// <summary>A hung runtime must not keep the node from connecting to the managers.</summary>
+    private static readonly TimeSpan FirstDescribeTimeout = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan SessionPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SessionTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan SessionPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly ContainerDirectory _directory;
@@ -112,18 +111,18 @@ public sealed partial class Agent : IDisposable
         _fence = new Fence(context, runners, lease) { Asks = () => _sessions!.Wake() };
         var session = new AgentSessionContext(_worker, outbox, _monitor, _roster)
         {
-            Networks = networks, SettingsChanged = TakeSettings, Lease = lease, Fence = _fence, Volumes = _volumes,
+            Networks = networks, SettingsChanged = OnSettingsChanged, Lease = lease, Fence = _fence, Volumes = _volumes,
             Streams = _streams, Usage = _usage, Status = _status,
         };
         _trust = new TrustKeeper(context, _roster, Renewed, () => _renewal!.Look());
         _sessions = new SessionLoop(context, session, runners) { Failed = _trust.SessionFailed };
         _renewal = new CertificateRenewal(context, _roster, _trust);
         outbox.Ready = _sessions.Wake;
-        context.Network.Changed = TakeNetworkNews;
+        context.Network.Changed = OnNetworkChanged;
     }
 
     /// <summary>
-    /// As the runtime last described itself; its <see cref="NodeDescription.RuntimeError"/> says what is wrong.
+    /// The runtime's last description. <see cref="NodeDescription.RuntimeError"/> holds any failure.
     /// </summary>
     public NodeDescription Description => _monitor.Current;
 
@@ -133,7 +132,7 @@ public sealed partial class Agent : IDisposable
     /// <summary><c>ip:port</c> of the managers that are known here, the best one first.</summary>
     public ImmutableArray<string> Managers => _roster.Known;
 
-    /// <summary>What the managers want this node to be, as last heard; null when they never said.</summary>
+    /// <summary>The desired role that the managers last sent; null if they never sent one.</summary>
     public NodeRole? WantedRole => _roster.Settings.Role;
 
     public bool HasSession => _roster.HasSession;
@@ -148,13 +147,13 @@ public sealed partial class Agent : IDisposable
     public Task<bool> TryCatchUpAsync(string manager, CancellationToken ct) =>
         _trust.TryCatchUpAsync(manager, LogLevel.Debug, ct);
 
-    /// <summary>Until cancelled. A failure in one part ends all, with that failure.</summary>
+    /// <summary>Runs until cancelled. If one loop fails, all stop and its exception is thrown.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var state = _file.Load();
         _roster.Learn(state.Session);
         var tasks = new ExclusiveTaskFiles(_context.Options.DataDirectory, _log).MarkFenced(state.Tasks);
-        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.AskAsync(FirstAnswer, ct));
+        await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.AskAsync(FirstDescribeTimeout, ct));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Task[] parts =
         [
@@ -172,10 +171,10 @@ public sealed partial class Agent : IDisposable
 
     /// <summary>
     /// Stops and removes every task of this cluster, as when the node leaves. <see cref="RunAsync"/> must be running.
-    /// Other nodes have a moment to send them no new connections any more. Then the session ends, and there is none
-    /// until <see cref="ResumeSessions"/>: it would bring the tasks back.
+    /// Other nodes get a moment to stop routing new connections to the tasks. Then the session closes, and stays closed
+    /// until <see cref="ResumeSessions"/>, because a session would bring the tasks back.
     /// </summary>
-    /// <exception cref="RuntimeException">the runtime does not answer</exception>
+    /// <exception cref="RuntimeException">the runtime does not respond</exception>
     public async Task StopAllTasksAsync(CancellationToken ct)
     {
         if (!_sessions.IsRemoved && _worker.LeaveRotation("its node is leaving the cluster"))
@@ -206,7 +205,7 @@ public sealed partial class Agent : IDisposable
         await _context.Network.LeaveLoadBalancersAsync(ct);
         // An election, such as after another manager's shutdown, interrupts the session.
         var start = _context.Clock.GetTimestamp();
-        while (!HasSession && _context.Clock.GetElapsedTime(start) < SessionPatience)
+        while (!HasSession && _context.Clock.GetElapsedTime(start) < SessionTimeout)
             await Task.Delay(SessionPoll, _context.Clock, ct);
         if (!HasSession)
             return;
@@ -215,7 +214,7 @@ public sealed partial class Agent : IDisposable
         await _worker.EndWithHostAsync(ct);
     }
 
-    /// <summary>The node stays after all: the managers say again what it should run.</summary>
+    /// <summary>Cancels a leave: the node reconnects, and the managers send its assignments again.</summary>
     public void ResumeSessions()
     {
         _worker.Stay();
@@ -254,7 +253,7 @@ public sealed partial class Agent : IDisposable
         _context.Options.IdentityChanged();
     }
 
-    private void TakeSettings()
+    private void OnSettingsChanged()
     {
         _file.Changed();
         _trust.Take(_roster.Settings.Trust);
@@ -275,7 +274,7 @@ public sealed partial class Agent : IDisposable
         _ports.Look();
     }
 
-    private void TakeNetworkNews()
+    private void OnNetworkChanged()
     {
         _monitor.TakeNetworking();
         _sessions.Wake();

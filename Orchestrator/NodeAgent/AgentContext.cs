@@ -11,13 +11,13 @@ using Orchestrator.NodeAgent.Traffic;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>What every part of one agent shares.</summary>
+/// <summary>The dependencies shared by an agent's components.</summary>
 public sealed record AgentContext(
     AgentOptions Options, IContainerRuntime Runtime, LiveIdentity Identity, TimeProvider Clock)
 {
     public required ILoggerFactory Loggers { get; init; }
 
-    /// <summary>The agent is told of its changes.</summary>
+    /// <summary>Notifies the agent of its changes.</summary>
     public required INodeNetwork Network { get; init; }
 
     /// <summary>Null where tasks do not run on Docker.</summary>
@@ -39,10 +39,10 @@ public sealed record AgentContext(
 
     public IPlugins Plugins => (IPlugins?)PluginHost ?? NoPlugins.Instance;
 
-    /// <summary>Spreads retries; not for secrets.</summary>
+    /// <summary>Jitter for retries; not cryptographically secure.</summary>
     public Chance Chance { get; init; } = new();
 
-    /// <summary>Of the host; not <see cref="Clock"/>, which stands still while the host sleeps.</summary>
+    /// <summary>The host's uptime. Unlike <see cref="Clock"/>, it advances while the host is suspended.</summary>
     public Func<HostUptime> Uptime { get; init; } = HostUptime.Read;
 
     public Func<TimeProvider, CancellationToken, Task<bool>> IsHostStopping { get; init; } =

@@ -5,13 +5,13 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>What a node counts of its work on tasks.</summary>
+/// <summary>A node's metrics and traces for task operations.</summary>
 internal static class AgentInstruments
 {
     public static readonly Counter<long> FailedCalls = Instruments.Count(
         "swarmnet_agent_failed_calls_total", "Runtime calls that were rejected or got no response");
 
-    /// <summary>The name and words that Docker's engine has for it.</summary>
+    /// <summary>Uses the Docker engine's metric name and description.</summary>
     private static readonly Histogram<double> Actions = Instruments.Seconds(
         "engine_daemon_container_actions_seconds",
         "The number of seconds it takes to process each container action");
@@ -19,19 +19,19 @@ internal static class AgentInstruments
     /// <param name="begin">a timestamp of <see cref="Stopwatch"/></param>
     public static void Count(Step.Call call, long begin)
     {
-        if (WordOf(call) is { } word)
-            Actions.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds, Instruments.Label("action", word));
+        if (ActionOf(call) is { } action)
+            Actions.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds, Instruments.Label("action", action));
     }
 
-    /// <returns>null when nobody collects it; ends when disposed</returns>
+    /// <returns>a span that ends when disposed; null if no listener collects it</returns>
     public static Activity? Begin(Step.Call call, Assignment task)
     {
-        var span = WordOf(call) is { } word ? Spans.Start($"task {word}") : null;
+        var span = ActionOf(call) is { } action ? Spans.Start($"task {action}") : null;
         span?.SetTag("swarmnet.task", task.TaskId.Value).SetTag("swarmnet.service", task.ServiceName);
         return span;
     }
 
-    private static string? WordOf(Step.Call call) => call switch
+    private static string? ActionOf(Step.Call call) => call switch
     {
         Step.Prepare => "create",
         Step.Start or StartMember => "start",

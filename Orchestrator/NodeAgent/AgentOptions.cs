@@ -2,15 +2,15 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>What the agent is told by the daemon.</summary>
+/// <summary>The agent's configuration, set by the daemon.</summary>
 public sealed record AgentOptions
 {
     /// <summary>The agent's own directory; exists already, readable by its owner only.</summary>
     public required string DataDirectory { get; init; }
 
     /// <summary>
-    /// The agent's own directory in memory, there while tasks have secrets and configs. Empty: the host has no place
-    /// for it.
+    /// The agent's in-memory directory, which exists while tasks have secrets or configs. Empty if the host has no
+    /// suitable file system.
     /// </summary>
     public string MemoryDirectory { get; init; } = "";
 
@@ -21,10 +21,10 @@ public sealed record AgentOptions
 
     public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
 
-    /// <summary>Kept back for the host itself.</summary>
+    /// <summary>Reserved for the host itself.</summary>
     public NodeResources Reserved { get; init; } = new();
 
-    /// <summary>Beside those that the runtime knows of.</summary>
+    /// <summary>In addition to those that the runtime reports.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
     /// <summary>See <see cref="Core.Options.NodeAllowances"/>.</summary>
@@ -54,25 +54,24 @@ public sealed record AgentOptions
     public ImmutableArray<string> HeardManagers { get; init; } = [];
 
     /// <summary>
-    /// Path at which the networks' helper asks for containers that are no tasks; empty: they join no networks here.
+    /// The socket on which the network helper requests addresses for standalone containers; empty disables that.
     /// </summary>
     public string GuestSocket { get; init; } = "";
 
-    /// <summary>Runtime calls of one kind at once.</summary>
+    /// <summary>The maximum concurrent runtime calls of one kind.</summary>
     public int Parallelism { get; init; } = 16;
 
     /// <summary>Concurrent streams to managers. <c>docker stats</c> needs one for each container.</summary>
     public int MaxStreams { get; init; } = 256;
 
-    /// <summary>How often everything is looked at, in case a hint was lost.</summary>
+    /// <summary>The interval of the full resync, which covers lost events.</summary>
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How often the runtime describes itself.</summary>
+    /// <summary>How often the runtime's description is refreshed.</summary>
     public TimeSpan DescribeInterval { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Called once when the managers say that this node is not of the cluster any more; no session is tried after
-    /// it.
+    /// Called once when the managers report that this node was removed. The agent does not reconnect afterwards.
     /// </summary>
     public Action NodeRemoved { get; init; } = static () => { };
 

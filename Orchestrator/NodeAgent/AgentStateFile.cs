@@ -7,15 +7,15 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent;
 
 /// <summary>
-/// The file <c>assignments</c>. It holds registry credentials, so only its owner reads it. It saves time after a
-/// crash and is not the truth: the managers send the whole set, and the runtime knows what runs.
+/// The file <c>assignments</c>. It holds registry credentials, so only its owner can read it. It is only a cache that
+/// speeds up recovery: the managers send the complete set, and the runtime knows what is running.
 /// </summary>
 internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState> current)
 {
     public const string Name = "assignments";
 
-    /// <summary>Changes come in bursts, and a flush slows the disk for the runtime too; nobody waits.</summary>
-    private static readonly TimeSpan Gathering = TimeSpan.FromSeconds(1);
+    /// <summary>Changes come in bursts, and a flush also slows the runtime's disk. No caller waits for it.</summary>
+    private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly string _path = Path.Combine(agent.Options.DataDirectory, Name);
@@ -25,7 +25,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
 
     public void Changed() => _changed.Set();
 
-    /// <summary>What was saved last; nothing when there is none or it is damaged.</summary>
+    /// <summary>Returns an empty state if the file is missing or corrupt.</summary>
     public AgentState Load()
     {
         if (!File.Exists(_path))
@@ -49,7 +49,7 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
             while (true)
             {
                 await _changed.WaitAsync(ct);
-                await Task.Delay(Gathering, agent.Clock, ct);
+                await Task.Delay(Debounce, agent.Clock, ct);
                 if (!Save())
                 {
                     await Task.Delay(RetryDelay, agent.Clock, ct);
@@ -87,12 +87,12 @@ internal sealed partial class AgentStateFile(AgentContext agent, Func<AgentState
     private partial void LogNotSaved(string path, Exception e);
 }
 
-/// <summary>What the agent must know after it was killed, before any manager answers.</summary>
+/// <summary>The state that a restarted agent needs before it reaches a manager.</summary>
 [MessagePackObject]
 public sealed record AgentState
 {
     [Key(0)] public ImmutableArray<TaskRecord> Tasks { get; init; } = [];
 
-    /// <summary>Before any manager has said something it is as in most clusters.</summary>
+    /// <summary>Holds the defaults until a manager sends settings.</summary>
     [Key(1)] public SessionSettings Session { get; init; } = new() { HeartbeatPeriod = Defaults.NewHeartbeatPeriod };
 }

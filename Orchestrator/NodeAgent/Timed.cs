@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent;
 
-/// <summary>Runtime calls with a limit: one that hangs is a runtime that does not answer.</summary>
+/// <summary>Runs runtime calls with a timeout. A timeout counts as an unavailable runtime.</summary>
 internal static class Timed
 {
     /// <exception cref="RuntimeException">the call failed, or took too long</exception>

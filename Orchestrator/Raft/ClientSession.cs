@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>What became of one client's commands, as far as it may still ask.</summary>
+/// <summary>The cached results of one client's commands that it may still retry.</summary>
 internal sealed class ClientSession(UInt128 client)
 {
     private readonly Dictionary<ulong, Applied> _results = [];

@@ -3,19 +3,19 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Which commands were applied, by client: a command that is proposed again counts once, and its result is given again.
-/// Part of the replicated state: the same log gives the same sessions on every member.
+/// Deduplicates commands per client: a retried command is applied once and gets its original result. This is part of
+/// the replicated state, so the same log yields the same sessions on every member.
 /// </summary>
 /// <remarks>
-/// Bounded: the client that was silent for longest is forgotten first. A client that was never known can be told from a
-/// forgotten one, because each says behind which index of the log it was born.
+/// The least recently used client is evicted first. Each command carries the log index at which its client started,
+/// which distinguishes a new client from an evicted one.
 /// </remarks>
 internal sealed class ClientSessions(
     int maxClients = ClientSessions.MaxClients, int maxResults = ClientSessions.MaxResults)
 {
     public const int MaxClients = 1024;
 
-    /// <summary>Of one client.</summary>
+    /// <summary>Per client.</summary>
     public const int MaxResults = 8192;
 
     private readonly Dictionary<UInt128, LinkedListNode<ClientSession>> _byClient = [];
@@ -23,11 +23,11 @@ internal sealed class ClientSessions(
     // Least recently used first.
     private readonly LinkedList<ClientSession> _byUse = [];
 
-    // The last index that a forgotten client used.
+    // The highest index that an evicted client used.
     private ulong _forgottenThrough;
 
-    /// <summary>Whether the command is to be applied, or what became of the copy that came before.</summary>
-    /// <param name="index">of the entry that brings the command</param>
+    /// <summary>Decides whether to apply the command, or returns the result of an earlier copy.</summary>
+    /// <param name="index">the command's log index</param>
     public SessionVerdict Begin(in CommandEnvelope envelope, ulong index)
     {
         if (!_byClient.TryGetValue(envelope.Client, out var known))
@@ -45,7 +45,7 @@ internal sealed class ClientSessions(
         return envelope.Sequence < session.Floor ? SessionVerdict.Forgotten : SessionVerdict.New;
     }
 
-    /// <summary>Keeps what became of a command that was <see cref="SessionAnswer.New"/>.</summary>
+    /// <summary>Stores the result of a command that was <see cref="SessionAnswer.New"/>.</summary>
     public void End(in CommandEnvelope envelope, Applied result) =>
         _byClient[envelope.Client].Value.Add(envelope.Sequence, result, maxResults);
 
@@ -68,13 +68,13 @@ internal sealed class ClientSessions(
     private ClientSession Admit(UInt128 client, ulong index)
     {
         if (_byClient.Count == maxClients)
-            ForgetOldest();
+            EvictOldest();
         var session = new ClientSession(client) { LastUsed = index };
         _byClient.Add(client, _byUse.AddLast(session));
         return session;
     }
 
-    private void ForgetOldest()
+    private void EvictOldest()
     {
         var oldest = _byUse.First!.Value;
         _forgottenThrough = Math.Max(_forgottenThrough, oldest.LastUsed);
@@ -90,7 +90,7 @@ internal sealed class ClientSessions(
     }
 }
 
-/// <param name="Result">of the first copy, when <see cref="SessionAnswer.Repeated"/></param>
+/// <param name="Result">the first copy's result, for <see cref="SessionAnswer.Repeated"/></param>
 internal readonly record struct SessionVerdict(SessionAnswer Answer, Applied Result = default)
 {
     public static SessionVerdict New { get; } = new(SessionAnswer.New);
@@ -106,6 +106,6 @@ internal enum SessionAnswer
     /// <summary>A copy was applied before.</summary>
     Repeated,
 
-    /// <summary>Nobody knows any more whether a copy was applied: this one is not.</summary>
+    /// <summary>It is no longer known whether a copy was applied, so this one is not applied.</summary>
     Forgotten,
 }

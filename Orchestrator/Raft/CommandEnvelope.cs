@@ -2,12 +2,10 @@ using System.Buffers.Binary;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// A command as it stands in the log: with who proposed it, so that a second copy of it has no effect.
-/// </summary>
+/// <summary>A command in the log, with the client ID and sequence number that deduplicate it.</summary>
 /// <remarks>
 /// Little-endian: mark, version, flags, client (16), born, sequence, lowest outstanding and fence (8 each), command.
-/// The mark is a byte that begins no MessagePack value, so that bare commands of older logs can be told from it.
+/// No MessagePack value begins with the mark, which distinguishes envelopes from the bare commands of older logs.
 /// </remarks>
 internal readonly record struct CommandEnvelope
 {
@@ -16,7 +14,7 @@ internal readonly record struct CommandEnvelope
     /// <summary>Never used by MessagePack.</summary>
     public const byte Mark = 0xC1;
 
-    /// <summary>A <see cref="FenceTerm"/> that no entry has: the command comes out of the log without effect.</summary>
+    /// <summary>A <see cref="FenceTerm"/> that matches no entry, so the command has no effect.</summary>
     public const ulong NoTerm = ulong.MaxValue;
 
     private const byte Version = 1;
@@ -25,19 +23,19 @@ internal readonly record struct CommandEnvelope
     /// <summary>Random for each start of a proposer.</summary>
     public required UInt128 Client { get; init; }
 
-    /// <summary>The client's first command comes behind this index of the log.</summary>
+    /// <summary>The client's first command comes after this log index.</summary>
     public ulong Born { get; init; }
 
     /// <summary>1 for the client's first command; the same for all copies of one.</summary>
     public required ulong Sequence { get; init; }
 
-    /// <summary>The client waits for no result below this sequence any more, and never will.</summary>
+    /// <summary>The client will never again need a result below this sequence number.</summary>
     public ulong LowestOutstanding { get; init; }
 
     /// <summary>Another copy may be in the log already.</summary>
     public bool IsRetry { get; init; }
 
-    /// <summary>Refused unless the entry has this term; 0: whatever its term is.</summary>
+    /// <summary>The command is rejected unless its entry has this term; 0 accepts any term.</summary>
     public ulong FenceTerm { get; init; }
 
     public required ReadOnlyMemory<byte> Command { get; init; }

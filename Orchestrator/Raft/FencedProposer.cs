@@ -3,12 +3,12 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Proposes as the leader of one term: a command that reaches the log in another term is refused when it is applied, as
-/// <see cref="RefusalKind.Stale"/> with the subject <c>leadership</c>. So nobody acts on decisions of a former leader.
+/// Proposes as the leader of one term, so that a former leader's decisions have no effect. A command that reaches the
+/// log in another term is rejected on apply, as <see cref="RefusalKind.Stale"/> with the subject <c>leadership</c>.
 /// </summary>
 internal sealed class FencedProposer(RaftNode node, Leadership leadership) : IProposer
 {
-    /// <summary>Of refusals because of the term.</summary>
+    /// <summary>The subject of a rejection caused by a term change.</summary>
     public const string Subject = "leadership";
 
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct) =>

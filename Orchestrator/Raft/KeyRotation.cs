@@ -3,13 +3,12 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Changes the key of a manager's log when it is old. Each manager has a key of its own.</summary>
+/// <summary>Periodically rotates the Raft log's encryption key. Each manager has its own key.</summary>
 internal sealed partial class KeyRotation(RaftNode node, ILogger logger)
 {
-    /// <summary>After so long a key is replaced by itself.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromDays(90);
 
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(10);
 
     private readonly ILogger _logger = logger;
 
@@ -18,7 +17,7 @@ internal sealed partial class KeyRotation(RaftNode node, ILogger logger)
     {
         while (true)
         {
-            await Task.Delay(LookPeriod, node.Time, ct);
+            await Task.Delay(CheckInterval, node.Time, ct);
             if (node.Time.GetUtcNow() - node.KeysChangedAt >= Lifetime)
                 await TryAsync(ct);
         }

@@ -1,12 +1,10 @@
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// How long there has been no leader, and whether waiting for one makes sense. For the node's loop only.
-/// </summary>
+/// <summary>Tracks the time without a leader, to decide when requests should fail. For the node's loop only.</summary>
 internal sealed class LeaderSearch(NodeLoopContext context)
 {
-    /// <summary>Elections that may fail before those who wait are told.</summary>
-    private const int Patience = 3;
+    /// <summary>The number of failed elections after which pending requests fail.</summary>
+    private const int MaxFailedElections = 3;
 
     private readonly RaftNodeOptions _options = context.Options;
     private long _since;
@@ -19,10 +17,10 @@ internal sealed class LeaderSearch(NodeLoopContext context)
     }
 
     /// <summary>
-    /// Why nobody need begin to wait: an election has failed, or there are too few to hold one. Null while there is a
-    /// leader, or may be soon.
+    /// Why new requests should fail immediately: an election has failed, or there is no quorum. Null while there is a
+    /// leader or one is expected soon.
     /// </summary>
-    public string? HopelessBecause(long now)
+    public string? FailFastReason(long now)
     {
         var leaderless = now - _since;
         if (leaderless <= _options.ElectionTicks)
@@ -31,9 +29,9 @@ internal sealed class LeaderSearch(NodeLoopContext context)
         return leaderless > _options.LongestElectionTicks || margin < 0 ? Text(margin) : null;
     }
 
-    /// <summary>Why those who wait need not wait any longer; null while they should.</summary>
-    public string? GivesUpBecause(long now) =>
-        now - _since > Patience * _options.LongestElectionTicks ? Text(Margin()) : null;
+    /// <summary>Why pending requests should fail; null while they should keep waiting.</summary>
+    public string? TimeoutReason(long now) =>
+        now - _since > MaxFailedElections * _options.LongestElectionTicks ? Text(Margin()) : null;
 
     private int Margin() => QuorumMargin.Of(context.Core.Membership, member => context.IsReachable(member.Id));
 

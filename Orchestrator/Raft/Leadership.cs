@@ -1,8 +1,8 @@
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// One time of office of this member. It begins when all that was committed before it is applied here, and it ends
-/// before anything of a later term is applied: who decides as the leader decides within it.
+/// One period of this member's leadership, within which all leader decisions are made. It begins once all earlier
+/// commits are applied locally, and ends before any entry of a later term is applied.
 /// </summary>
 internal sealed class Leadership : IDisposable
 {
@@ -14,13 +14,13 @@ internal sealed class Leadership : IDisposable
         Lost = _lost.Token;
     }
 
-    /// <summary>Commands fenced by it count in no other term.</summary>
+    /// <summary>Commands fenced with this term have no effect in any other.</summary>
     public ulong Term { get; }
 
     /// <summary>Cancelled as soon as the leadership is lost.</summary>
     public CancellationToken Lost { get; }
 
-    /// <summary>Cancelled when this returns; completes when all who registered have been told.</summary>
+    /// <summary>Cancels the token immediately. The task completes when all its callbacks have run.</summary>
     internal Task EndAsync() => _lost.CancelAsync();
 
     public void Dispose() => _lost.Dispose();

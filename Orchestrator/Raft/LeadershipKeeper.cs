@@ -2,14 +2,14 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Begins and ends this member's times of office. Used by the node's loop only.</summary>
+/// <summary>Begins and ends this member's periods of leadership. Used by the node's loop only.</summary>
 internal sealed class LeadershipKeeper
 {
     private readonly List<Task> _endings = [];
 
     public Leadership? Current { get; private set; }
 
-    /// <summary>The core leads, and the entry that began its term is applied here: so is all before it.</summary>
+    /// <summary>Begins a leadership when the leader applies its term's no-op entry, after all earlier ones.</summary>
     public void Begin(LogEntry applied, RaftCore core)
     {
         var isOfThisTerm = applied.Term == core.Term && core.Role == RaftRole.Leader;
@@ -17,7 +17,7 @@ internal sealed class LeadershipKeeper
             Current = new Leadership(applied.Term);
     }
 
-    /// <summary>Ends what the core does not hold any more.</summary>
+    /// <summary>Ends the leadership if the core is no longer the leader of that term.</summary>
     public void Check(RaftCore core)
     {
         if (Current is { } held && (core.Role != RaftRole.Leader || core.Term != held.Term))
@@ -33,7 +33,7 @@ internal sealed class LeadershipKeeper
         _endings.Add(EndAsync(held));
     }
 
-    /// <summary>Completes when all who registered with a leadership have been told of its end.</summary>
+    /// <summary>Completes when the cancellation callbacks of all ended leaderships have run.</summary>
     public Task EndedAsync() => Task.WhenAll(_endings);
 
     private static async Task EndAsync(Leadership held)

@@ -4,7 +4,7 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Brings what is committed to the state machine and answers those who wait for it; snapshots keep the log short.
+/// Applies committed entries to the state machine, completes their proposals, and takes snapshots to compact the log.
 /// For the node's loop only.
 /// </summary>
 internal sealed class LogApplier(
@@ -13,7 +13,7 @@ internal sealed class LogApplier(
     private readonly SnapshotTaker _snapshots = new(context.Options, context.Disk);
     private AppliedState _applied = context.Start;
 
-    /// <summary>Of the last entry that is applied.</summary>
+    /// <summary>The last applied index.</summary>
     public ulong Index => _applied.Position.Index;
 
     /// <returns>bytes of what was applied</returns>
@@ -36,7 +36,7 @@ internal sealed class LogApplier(
 
     public void TakeSnapshotIfDue() => _snapshots.TakeIfDue(_applied, context.State, SnapshotTaken);
 
-    /// <summary>A snapshot from the leader is in place of the log: the state begins anew with it.</summary>
+    /// <summary>Restores the state from a leader's snapshot that has replaced the log.</summary>
     public void Install(InstalledSnapshot snapshot)
     {
         snapshot.PutInPlace();
@@ -44,7 +44,7 @@ internal sealed class LogApplier(
         context.Applied(Index);
         _snapshots.Restart();
         changes.Complete(_applied.Position);
-        proposals.ParkAll(); // what came with the snapshot never comes out of the log here: the leader is asked again
+        proposals.ParkAll(); // commands inside the snapshot are never applied here, so they are proposed again
     }
 
     private void Apply(LogEntry entry)

@@ -3,62 +3,62 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Changes who belongs to the managers' group, one step at a time. Only the leader can; each call completes when the
-/// managers have agreed and this one has seen it.
+/// Changes the Raft membership, one member at a time. Leader only. Each call completes when the change is committed
+/// and applied locally.
 /// </summary>
 internal sealed class MembershipChanges(RaftNode node)
 {
-    /// <summary>The member gets the log from now on and has no vote.</summary>
-    /// <exception cref="MembershipException">not done, or not known to be</exception>
+    /// <summary>Adds a member that receives the log but does not vote.</summary>
+    /// <exception cref="MembershipException">the change failed, or its outcome is unknown</exception>
     public Task AddLearnerAsync(Member member, CancellationToken ct) =>
         node.ChangeAsync(core =>
         {
             if (core.Membership.Find(member.Id) is not null || core.Membership.HasRemoved(member.Id))
                 throw Refused(core, ProposeResult.NotAllowed);
-            return Ask(core, core.Membership.Add(member.Id, member.Node, member.Address));
+            return Submit(core, core.Membership.Add(member.Id, member.Node, member.Address));
         }, ct);
 
-    /// <summary>Gives a learner a vote, when its log is almost complete.</summary>
-    /// <exception cref="MembershipException">not done, or not known to be</exception>
+    /// <summary>Makes a learner a voter, if it has nearly caught up.</summary>
+    /// <exception cref="MembershipException">the change failed, or its outcome is unknown</exception>
     public Task PromoteAsync(MemberId id, CancellationToken ct) => node.ChangeAsync(core =>
     {
-        var learner = Known(core, id);
+        var learner = RequireMember(core, id);
         var match = core.Progress.FirstOrDefault(each => each.Id == id).Match;
         var behind = core.LastPosition.Index - Math.Min(match, core.LastPosition.Index);
-        return Ask(core, core.Membership.Promote(id), why => why == ProposeResult.NotAllowed && !learner.Votes
+        return Submit(core, core.Membership.Promote(id), why => why == ProposeResult.NotAllowed && !learner.Votes
             ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
                 + "behind and would delay the other managers: check that it is reachable, and wait until it "
                 + "has caught up")
             : null);
     }, ct);
 
-    /// <summary>For ever: a host that comes back comes as another member.</summary>
-    /// <param name="force">even if too few of the voters that are left can be reached</param>
-    /// <exception cref="MembershipException">not done, or not known to be</exception>
+    /// <summary>Removal is permanent: the host can rejoin only as a new member.</summary>
+    /// <param name="force">remove even if the remaining reachable voters do not form a quorum</param>
+    /// <exception cref="MembershipException">the change failed, or its outcome is unknown</exception>
     public Task RemoveAsync(MemberId id, bool force, CancellationToken ct) =>
         node.ChangeAsync(core =>
         {
-            Known(core, id);
+            RequireMember(core, id);
             var next = core.Membership.Remove(id);
             var margin = QuorumMargin.Of(next, member => node.IsReachable(member.Id));
             if (margin < 0 && !force)
                 throw new MembershipException(MembershipFailure.NoQuorumLeft, "the remaining voting managers would "
                     + $"lose quorum, which needs {-margin} more to be reachable. Bring the unreachable managers back "
                     + "first, or force the removal if they are permanently lost");
-            return Ask(core, next);
+            return Submit(core, next);
         }, ct);
 
-    /// <exception cref="MembershipException">not done, or not known to be</exception>
+    /// <exception cref="MembershipException">the change failed, or its outcome is unknown</exception>
     public Task ChangeAddressAsync(MemberId id, string address, CancellationToken ct) =>
         node.ChangeAsync(core =>
         {
-            Known(core, id);
-            return Ask(core, core.Membership.WithAddress(id, address));
+            RequireMember(core, id);
+            return Submit(core, core.Membership.WithAddress(id, address));
         }, ct);
 
-    /// <summary>Completes when another member leads.</summary>
-    /// <param name="to"><see cref="MemberId.None"/>: the one whose log is the most complete</param>
-    /// <exception cref="MembershipException">it stays with this member</exception>
+    /// <summary>Completes when another member has become leader.</summary>
+    /// <param name="to"><see cref="MemberId.None"/> selects the most up-to-date voter</param>
+    /// <exception cref="MembershipException">the transfer was rejected or timed out</exception>
     public async Task TransferLeadershipAsync(MemberId to, CancellationToken ct)
     {
         var before = node.Status;
@@ -83,11 +83,11 @@ internal sealed class MembershipChanges(RaftNode node)
         }
     }
 
-    private static Member Known(RaftCore core, MemberId id) =>
+    private static Member RequireMember(RaftCore core, MemberId id) =>
         core.Membership.Find(id)
         ?? throw new MembershipException(MembershipFailure.NotAllowed, $"there is no manager with the member id {id}");
 
-    private static LogPosition Ask(
+    private static LogPosition Submit(
         RaftCore core, Membership next, Func<ProposeResult, MembershipException?>? special = null)
     {
         var answer = core.ChangeMembership(next);

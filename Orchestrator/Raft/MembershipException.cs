@@ -1,8 +1,6 @@
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// A change of the managers' group did not happen, or is not known to have. The message says what to do.
-/// </summary>
+/// <summary>A membership change failed, or its outcome is unknown. The message includes a remedy.</summary>
 internal sealed class MembershipException(MembershipFailure failure, string message) : Exception(message)
 {
     public MembershipFailure Failure { get; } = failure;
@@ -10,16 +8,14 @@ internal sealed class MembershipException(MembershipFailure failure, string mess
 
 internal enum MembershipFailure
 {
-    /// <summary>This member does not lead.</summary>
     NotLeader,
 
-    /// <summary>Too few of the voters that would be left can be reached.</summary>
+    /// <summary>The remaining reachable voters would not form a quorum.</summary>
     NoQuorumLeft,
 
     /// <summary>The learner's log is too far behind.</summary>
     NotCaughtUp,
 
-    /// <summary>Another change is under way.</summary>
     ChangeInProgress,
 
     /// <summary>No such member, or not a change that is allowed.</summary>

@@ -5,20 +5,20 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Makes the directory of a group of one out of what there is. The group has a new incarnation and its member a new id,
-/// so that nobody of before can be taken for one of them. Then a <see cref="RaftNode"/> opens it as any other.
+/// Creates the directory of a new single-member group from existing data, for a <see cref="RaftNode"/> to open. The
+/// incarnation and member ID are new, so members of the old group cannot be mistaken for members of this one.
 /// </summary>
 internal static class NewGroup
 {
     /// <summary>
-    /// Out of a member's whole log, also what the old group has not committed: somebody may have been told that it is.
-    /// After a crash at any moment the directory is the old member's or the new one's.
+    /// Uses a member's whole log, including entries not known to be committed, since clients may have seen them
+    /// succeed. Atomic: after a crash, the directory belongs to either the old member or the new one.
     /// </summary>
-    /// <param name="options">of the member; its node does not run. The address is the new member's</param>
-    /// <param name="context">its state machine is empty; afterwards it has the new group's state</param>
-    /// <param name="command">makes, with all entries applied, one last command: it takes effect together with the new
-    /// group; when it throws, nothing was changed</param>
-    /// <exception cref="LogException">the directory cannot be used or written, or an entry not be applied</exception>
+    /// <param name="options">the stopped member's options, with the new member's address</param>
+    /// <param name="context">has an empty state machine, which receives the new group's state</param>
+    /// <param name="command">builds a final command after all entries are applied. It takes effect together with the
+    /// new group; if it throws, nothing is changed</param>
+    /// <exception cref="LogException">the directory is unusable, or an entry cannot be applied</exception>
     public static void OfMember(
         RaftNodeOptions options, RaftContext context, Func<ReadOnlyMemory<byte>> command)
     {
@@ -31,10 +31,10 @@ internal static class NewGroup
         storage.Reform(NodeOpening.Founder(options, context), state.CaptureSnapshot());
     }
 
-    /// <summary>Out of a state that a state machine wrote.</summary>
+    /// <summary>Uses a serialized state machine snapshot.</summary>
     /// <param name="options">its directory is empty or does not exist</param>
-    /// <param name="index">of the last command in the state; the log goes on behind it</param>
-    /// <exception cref="LogException">the disk fails, or the directory holds something</exception>
+    /// <param name="index">the index of the last command in the state; the log continues after it</param>
+    /// <exception cref="LogException">the disk fails, or the directory is not empty</exception>
     public static void OfState(
         RaftNodeOptions options, RaftContext context, ulong index, ReadOnlyMemory<byte> state)
     {

@@ -9,11 +9,11 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// The storage with queues of its own: the node's loop gives work, goes on, and hears of the end on a later turn.
-/// Flushes, snapshots and what others read of them do not wait for each other. Used by the node's loop only.
+/// Runs storage calls in the background and reports their completion on a later turn of the node's loop. Flushes,
+/// snapshot writes and snapshot reads have separate queues. Used by the node's loop only.
 /// </summary>
-/// <param name="read">reads a state that came from the leader; see <see cref="ReplicatedState.ReadSnapshot"/></param>
-/// <param name="wake">called on another thread when a piece of work has ended</param>
+/// <param name="read">parses a snapshot from the leader; see <see cref="ReplicatedState.ReadSnapshot"/></param>
+/// <param name="wake">called on another thread when an operation has completed</param>
 internal sealed partial class NodeDisk(
     RaftStorage storage, Func<ulong, ReadOnlyMemory<byte>, Action> read, Action wake, ILogger logger) : IAsyncDisposable
 {
@@ -23,25 +23,25 @@ internal sealed partial class NodeDisk(
     private readonly DiskQueue _chunks = new();
     private readonly ConcurrentQueue<Ended> _ended = new();
     private readonly Queue<Action> _waitingChunks = [];
-    private readonly List<Task> _underWay = [];
+    private readonly List<Task> _inFlight = [];
     private bool _readsChunk;
 
-    /// <summary>Files of an old key are left: snapshots make them go.</summary>
+    /// <summary>Files encrypted with an old key remain. Further snapshots remove them.</summary>
     public bool HasOldKeys => storage.HasOldKeys;
 
     /// <summary>Id of the key that new files get.</summary>
     public ulong KeyId => storage.KeyId;
 
-    /// <summary>When a key was made or forgotten last.</summary>
+    /// <summary>When a key was last created or deleted.</summary>
     public DateTimeOffset KeysChangedAt => storage.KeysChangedAt;
 
     /// <summary>A flush is under way.</summary>
     public bool IsWriting { get; private set; }
 
-    /// <summary>Completes when nothing is under way; never throws.</summary>
-    public Task Idle => Task.WhenAll(_underWay);
+    /// <summary>Completes when no operation is in flight; never throws.</summary>
+    public Task Idle => Task.WhenAll(_inFlight);
 
-    /// <param name="then">called on the loop when it is durable, with the snapshot that was put in place</param>
+    /// <param name="then">called on the loop once the flush is durable, with the installed snapshot, if any</param>
     public void Save(Flush flush, Action<InstalledSnapshot?> then)
     {
         InstalledSnapshot? installed = null;
@@ -58,8 +58,8 @@ internal sealed partial class NodeDisk(
         });
     }
 
-    /// <param name="write">writes the state as of <paramref name="applied"/>; takes its time</param>
-    /// <param name="then">called on the loop with the bytes of the state</param>
+    /// <param name="write">serializes the state as of <paramref name="applied"/>; may be slow</param>
+    /// <param name="then">called on the loop with the snapshot's size in bytes</param>
     public void WriteSnapshot(AppliedState applied, Action<IBufferWriter<byte>> write, Action<long> then)
     {
         var bytes = 0L;
@@ -74,20 +74,20 @@ internal sealed partial class NodeDisk(
     }
 
     /// <summary>
-    /// Completes when a new key is durable, or at once when files of an old one are left: that one goes first. May be
-    /// called from any thread, unlike all others.
+    /// Completes when a new key is durable. Does nothing while files with an old key remain, because that rotation
+    /// must finish first. Unlike the other methods, it may be called from any thread.
     /// </summary>
-    /// <exception cref="LogException">it could not be written: the storage takes nothing more</exception>
+    /// <exception cref="LogException">the key could not be written; the storage is then unusable</exception>
     public Task RotateKeyAsync() => _log.RunAsync(() =>
     {
         if (!storage.HasOldKeys)
             storage.Rotate();
     });
 
-    /// <summary>The log is not needed through that index any more.</summary>
+    /// <summary>Compacts the log up to the index.</summary>
     public void RemoveThrough(ulong index, Action then) => Run(_log, () => storage.RemoveThrough(index), then);
 
-    /// <param name="then">called with the piece; null when the snapshot cannot be read</param>
+    /// <param name="then">called with the chunk; null if the snapshot cannot be read</param>
     public void ReadChunk(SnapshotRead read, Action<SnapshotPiece?> then)
     {
         _waitingChunks.Enqueue(() =>
@@ -103,13 +103,13 @@ internal sealed partial class NodeDisk(
         ReadNextChunk();
     }
 
-    /// <summary>Does what waited for work that has ended meanwhile.</summary>
+    /// <summary>Runs the callbacks of completed operations.</summary>
     /// <exception cref="LogException">work failed: end the process</exception>
     public void Finish()
     {
         while (_ended.TryDequeue(out var ended))
         {
-            _underWay.RemoveAll(task => task.IsCompleted);
+            _inFlight.RemoveAll(task => task.IsCompleted);
             if (ended.Work.Exception?.InnerException is { } failure)
                 ExceptionDispatchInfo.Throw(failure);
             ended.Then();
@@ -127,7 +127,7 @@ internal sealed partial class NodeDisk(
     private InstalledSnapshot Read(StoredSnapshot snapshot) => new(
         new AppliedState(snapshot.Position, snapshot.Membership), read(snapshot.Position.Index, snapshot.State));
 
-    /// <summary>A snapshot that cannot be read is a reason to give the office to another, not to end.</summary>
+    /// <summary>An unreadable snapshot is not fatal: at worst it causes a leadership transfer.</summary>
     private SnapshotPiece? TryRead(SnapshotRead read)
     {
         try
@@ -149,11 +149,11 @@ internal sealed partial class NodeDisk(
         next();
     }
 
-    /// <summary>Its end is reported by the thread itself: one change of threads less in the way of a commit.</summary>
+    /// <summary>The worker thread reports completion itself, which saves a thread switch per commit.</summary>
     private void Run(DiskQueue queue, Action action, Action then)
     {
         var work = new Task(action);
-        _underWay.Add(queue.RunAsync(() =>
+        _inFlight.Add(queue.RunAsync(() =>
         {
             work.RunSynchronously(TaskScheduler.Default);
             _ended.Enqueue(new Ended(work, then));
@@ -167,6 +167,6 @@ internal sealed partial class NodeDisk(
     private readonly record struct Ended(Task Work, Action Then);
 }
 
-/// <summary>The leader's snapshot took the place of the log.</summary>
-/// <param name="PutInPlace">makes it the state, at once</param>
+/// <summary>A snapshot from the leader that has replaced the log.</summary>
+/// <param name="PutInPlace">replaces the state with the snapshot immediately</param>
 internal sealed record InstalledSnapshot(AppliedState Applied, Action PutInPlace);

@@ -6,17 +6,15 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// Where proposers, readers, operators and peers wait, and where the node's loop takes from. Bounded.
-/// </summary>
+/// <summary>The bounded input queues of the node's loop: proposals, requests and peer messages.</summary>
 internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
 {
-    /// <summary>A message larger than this is taken before its sender may bring the next one.</summary>
+    /// <summary>The sender of a larger message waits until the loop has taken it.</summary>
     private const int SmallMessage = 64 * 1024;
 
     private const int MessageCapacity = 256;
 
-    /// <summary>News of broken connections are only a hint: more are dropped.</summary>
+    /// <summary>Disconnect notifications are only hints, so any beyond this are dropped.</summary>
     private const int LostCapacity = 64;
 
     private readonly Channel<Proposal> _proposals = Bounded<Proposal>(options.InboxCapacity);
@@ -33,7 +31,7 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
                 $"the change is {bytes} bytes; the limit is {limit} bytes. Split it into smaller changes.");
     }
 
-    /// <exception cref="ProposalException">too large, too many wait, no leader, or the node stops</exception>
+    /// <exception cref="ProposalException">too large, overloaded, no leader, or the node is stopping</exception>
     public async Task<Applied> ProposeAsync(Proposal proposal, CancellationToken ct)
     {
         RequireSize(proposal.Command.Length, options.MaxProposalBytes);
@@ -52,17 +50,17 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
         }
     }
 
-    /// <exception cref="ProposalException">too many wait, no leader, or the node stops</exception>
+    /// <exception cref="ProposalException">overloaded, no leader, or the node is stopping</exception>
     public async Task AskAsync(NodeRequest request, CancellationToken ct)
     {
         await AddAsync(_requests, request, ct);
         await request.Outcome.WaitAsync(ct);
     }
 
-    /// <summary>Completes when the loop has room for it; a stopped node drops it.</summary>
+    /// <summary>Completes when the message is queued. A stopped node drops it.</summary>
     public async ValueTask ReceiveAsync(Message message, int bytes, CancellationToken ct)
     {
-        // Whoever brings it goes on elsewhere: the loop does not read from the network.
+        // Continue asynchronously, so that the network read does not run on the loop.
         var taken = bytes > SmallMessage
             ? new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
             : null;
@@ -101,7 +99,7 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
             throw Closed(reason);
     }
 
-    /// <summary>Refuses those who wait and those who come.</summary>
+    /// <summary>Fails all queued and future requests.</summary>
     public void Close(string reason)
     {
         _closed ??= reason;
@@ -114,7 +112,7 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
             request.Fail(Closed(_closed));
         while (TryTake(out Message _))
         {
-            // Taken, so that whoever brought it is not left waiting.
+            // Drain the messages, so that their senders stop waiting.
         }
     }
 

@@ -5,13 +5,13 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// The one loop of a member: ticks, ends of disk work, messages and wishes go into the core; what the core wants comes
-/// out, and is written, sent, applied and answered. Nothing in it waits for the disk or for a peer.
+/// A member's event loop. It feeds ticks, disk completions, messages and requests into the core, then writes, sends
+/// and applies the core's output. It never waits for the disk or a peer.
 /// </summary>
-/// <remarks>Groups commits without lingering: what comes while one flush is under way shares the next.</remarks>
+/// <remarks>Group commit without added delay: proposals that arrive during a flush share the next one.</remarks>
 internal sealed class NodeLoop
 {
-    // No flood keeps ticks from being counted, nor messages from being heard: all others would be taken for lost.
+    // These limits keep a flood from starving ticks and messages, which would make all peers appear to be down.
     private const int MessagesPerTurn = 512;
     private const int AppliedBytesPerTurn = 1024 * 1024;
 
@@ -43,7 +43,7 @@ internal sealed class NodeLoop
         _view = new StatusView(context);
     }
 
-    /// <summary>Returns when cancelled, after the flush under way; throws when the member can never go on.</summary>
+    /// <summary>Returns on cancellation, after the in-flight flush. Throws on a fatal error.</summary>
     /// <exception cref="LogException">the disk failed or an entry cannot be applied: end the process</exception>
     public async Task RunAsync(CancellationToken ct)
     {
@@ -63,7 +63,7 @@ internal sealed class NodeLoop
         }
     }
 
-    /// <summary>Nothing more is decided or answered here.</summary>
+    /// <summary>Ends the leadership and fails all pending requests.</summary>
     public async Task CloseAsync(string reason)
     {
         _leadership.End();
@@ -78,20 +78,20 @@ internal sealed class NodeLoop
         Tick(clock.Take(_options.ElectionTicks));
         _disk.Finish();
         TakeMessages();
-        NoteLeader(); // first: what is taken now goes to the leader there is now
+        NoteLeader(); // first, so that new requests go to the current leader
         TakeRequests();
         TakeProposals();
-        if (DoWhatTheCoreWants())
+        if (ProcessReady())
             _context.Wake.Set();
         _applier.TakeSnapshotIfDue();
         // A single manager sends no heartbeats, and wakeups are most of its CPU time when idle.
         var leadsAlone = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
         clock.WakeEvery(leadsAlone ? _options.Election / 2 : _options.Tick);
         _view.Show(_applier.Index, _leadership.Current);
-        _reads.Complete(_applier.Index); // last: whoever waits for it sees the members of that index too
+        _reads.Complete(_applier.Index); // last, so that readers also see the membership at that index
     }
 
-    /// <summary>A stop lets the flush under way come to its end, and answers it, but does not wait for ever.</summary>
+    /// <summary>On shutdown, waits a limited time for the in-flight flush and completes its requests.</summary>
     private async Task FinishAsync()
     {
         try
@@ -105,7 +105,7 @@ internal sealed class NodeLoop
                 + "for the write.", e);
         }
         _disk.Finish();
-        while (DoWhatTheCoreWants()) { } // nobody is to be heard any more
+        while (ProcessReady()) { } // no further messages need a turn
         _reads.Complete(_applier.Index);
     }
 
@@ -114,7 +114,7 @@ internal sealed class NodeLoop
         _now += ticks;
         for (var i = 0; i < ticks; i++)
             _core.Tick();
-        HurryAlone();
+        ElectIfOnlyVoter();
         _search.Look(_now);
         if (ticks == 0)
             return;
@@ -122,14 +122,14 @@ internal sealed class NodeLoop
         _proposals.Tick(_now, _core.Role == RaftRole.Leader);
         _reads.Tick(_now);
         _changes.Tick(_now);
-        if (_search.GivesUpBecause(_now) is { } why)
-            GiveUp(why);
+        if (_search.TimeoutReason(_now) is { } why)
+            FailPending(why);
         _proposals.SendParked(_core, _now);
         _reads.Ask(_core, _now);
     }
 
-    /// <summary>The only voter need not wait for a sign of anybody.</summary>
-    private void HurryAlone()
+    /// <summary>A single voter skips the election timeout.</summary>
+    private void ElectIfOnlyVoter()
     {
         if (!IsOnlyVoter())
             return;
@@ -160,10 +160,10 @@ internal sealed class NodeLoop
                 _changes.Take(change, _core, _now);
             else if (request is NodeRequest.Call call)
                 call.Run(_core);
-            else if (request is NodeRequest.Read read && _search.HopelessBecause(_now) is { } why)
+            else if (request is NodeRequest.Read read && _search.FailFastReason(_now) is { } why)
                 read.Fail(new ProposalException(ProposalFailure.NoLeader, why));
-            else if (request is NodeRequest.Read hopeful)
-                _reads.Take(hopeful, _now);
+            else if (request is NodeRequest.Read accepted)
+                _reads.Take(accepted, _now);
         }
         _reads.Ask(_core, _now);
     }
@@ -177,21 +177,21 @@ internal sealed class NodeLoop
         {
             if (proposal.IsWithdrawn)
                 continue;
-            if (_search.HopelessBecause(_now) is { } why)
+            if (_search.FailFastReason(_now) is { } why)
                 proposal.Fail(new ProposalException(ProposalFailure.NoLeader, why));
             else
                 _proposals.Take(proposal, _core, _now);
         }
     }
 
-    /// <returns>whether more is left to do: enough for one turn was applied</returns>
-    private bool DoWhatTheCoreWants()
+    /// <returns>whether work remains because this turn's apply limit was reached</returns>
+    private bool ProcessReady()
     {
         for (var applied = 0L; applied < AppliedBytesPerTurn;)
         {
             var ready = _core.TakeReady();
             NoteLeader();
-            FollowMembers();
+            UpdatePeers();
             if (ready.IsEmpty)
                 return false;
             foreach (var message in ready.Messages)
@@ -204,15 +204,15 @@ internal sealed class NodeLoop
             foreach (var refused in ready.Refused)
                 _proposals.Refuse(refused.Ticket, refused.Why);
             applied += _applier.Apply(ready);
-            foreach (var answer in ready.Reads)
-                _reads.Answer(answer);
+            foreach (var result in ready.Reads)
+                _reads.Answer(result);
             foreach (var read in ready.SnapshotReads)
                 _disk.ReadChunk(read, chunk => SendChunk(read, chunk));
         }
         return true;
     }
 
-    /// <summary>Ends an office that is lost, and hands what is under way to a new leader.</summary>
+    /// <summary>Ends a lost leadership, and resends pending requests to a new leader.</summary>
     private void NoteLeader()
     {
         _leadership.Check(_core);
@@ -225,8 +225,8 @@ internal sealed class NodeLoop
         _reads.Ask(_core, _now);
     }
 
-    /// <summary>Who is removed is a member until that is committed: the others may need it to get there.</summary>
-    private void FollowMembers()
+    /// <summary>A removed member stays connected until its removal commits, which may need its vote.</summary>
+    private void UpdatePeers()
     {
         var (now, before) = (_core.Membership, _core.PreviousMembership);
         if (!ReferenceEquals(_followed.Now, now) || !ReferenceEquals(_followed.Before, before))
@@ -250,7 +250,7 @@ internal sealed class NodeLoop
             _core.SendChunk(read, chunk.Bytes, chunk.Total, chunk.Membership);
     }
 
-    private void GiveUp(string why)
+    private void FailPending(string why)
     {
         _proposals.FailAll(ProposalFailure.NoLeader, why);
         _reads.FailAll(ProposalFailure.NoLeader, why);

@@ -4,7 +4,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Puts a node together from what its directory holds.</summary>
+/// <summary>Assembles a node from the contents of its directory.</summary>
 internal static class NodeOpening
 {
     /// <exception cref="LogException">the directory cannot be used</exception>
@@ -25,7 +25,7 @@ internal static class NodeOpening
     /// <summary>The first member of a new group.</summary>
     public static NewMember Founder(RaftNodeOptions options, RaftContext context)
     {
-        var id = new MemberId((ulong)context.Ids.NextNumber() | 1); // never nobody
+        var id = new MemberId((ulong)context.Ids.NextNumber() | 1); // never 0, which means none
         return new NewMember(id, new Membership
         {
             Incarnation = (ulong)context.Ids.NextNumber(),

@@ -2,12 +2,11 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>What a caller asks of the node's loop besides proposals.</summary>
+/// <summary>A request to the node's loop other than a proposal.</summary>
 internal abstract class NodeRequest(CancellationToken ct)
 {
     private readonly TaskCompletionSource _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>The caller gave up.</summary>
     public bool IsWithdrawn => ct.IsCancellationRequested;
 
     public Task Outcome => _done.Task;
@@ -19,18 +18,18 @@ internal abstract class NodeRequest(CancellationToken ct)
 
     public void Fail(Exception reason) => _done.TrySetException(reason);
 
-    /// <summary>The state here must be as new as every command acknowledged before the call.</summary>
+    /// <summary>A read barrier: the local state must include every command acknowledged before the call.</summary>
     internal sealed class Read(CancellationToken ct) : NodeRequest(ct);
 
-    /// <summary>A wish that only a leader takes; done when the entry that it makes is applied here.</summary>
-    /// <param name="ask">asks the core, on the loop; throws <see cref="MembershipException"/></param>
+    /// <summary>A leader-only change. It completes when its log entry is applied locally.</summary>
+    /// <param name="ask">proposes the change, on the loop; may throw <see cref="MembershipException"/></param>
     internal sealed class Change(Func<RaftCore, LogPosition> ask, CancellationToken ct) : NodeRequest(ct)
     {
-        /// <returns>where the entry is</returns>
+        /// <returns>the entry's log position</returns>
         public LogPosition Ask(RaftCore core) => ask(core);
     }
 
-    /// <summary>Something done on the loop at once.</summary>
+    /// <summary>An action that runs directly on the loop.</summary>
     /// <param name="action">may throw <see cref="MembershipException"/></param>
     internal sealed class Call(Action<RaftCore> action, CancellationToken ct) : NodeRequest(ct)
     {

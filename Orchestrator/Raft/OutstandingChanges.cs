@@ -2,12 +2,12 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Callers who wait for an entry of the leader to be applied here. Used by the node's loop only.</summary>
+/// <summary>Membership changes that are waiting to be applied locally. Used by the node's loop only.</summary>
 internal sealed class OutstandingChanges(RaftNodeOptions options)
 {
     private readonly List<WaitingChange> _all = [];
 
-    /// <summary>Asks the core now; what it refuses fails at once.</summary>
+    /// <summary>Proposes the change. A rejected change fails immediately.</summary>
     public void Take(NodeRequest.Change change, RaftCore core, long now)
     {
         change.TakenAt = now;
@@ -21,7 +21,7 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
         }
     }
 
-    /// <summary>An entry came out of the log, or a snapshot put it behind us.</summary>
+    /// <summary>Resolves the changes up to an applied entry or an installed snapshot.</summary>
     public void Complete(LogPosition applied)
     {
         if (_all.Count == 0)
@@ -36,7 +36,7 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
         _all.RemoveAll(waiting => waiting.Position.Index <= applied.Index);
     }
 
-    /// <summary>Time passed: gives up what waited for too long.</summary>
+    /// <summary>Fails the changes that have timed out.</summary>
     public void Tick(long now)
     {
         foreach (var (_, change) in _all.Where(each => IsTooOld(each, now)))

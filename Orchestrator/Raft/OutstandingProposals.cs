@@ -4,11 +4,11 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// The commands that this member's callers wait for. Each is handed to the leader, whoever that is, until it comes out
-/// of the log; the sessions see to it that it counts once. Used by the node's loop only.
+/// This member's pending proposals. Each is resent to the current leader until it is applied; client sessions
+/// deduplicate the copies. Used by the node's loop only.
 /// </summary>
-/// <param name="client">this life of the node</param>
-/// <param name="born">the index applied when that life began</param>
+/// <param name="client">the client ID, which is new at each start of the node</param>
+/// <param name="born">the applied index at that start</param>
 internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 client, ulong born)
 {
     private readonly SortedDictionary<ulong, Proposal> _all = [];
@@ -18,14 +18,13 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
 
     public bool IsEmpty => _all.Count == 0;
 
-    /// <summary>Whether one more may be taken.</summary>
     public bool HasRoom => _all.Count == 0 || (_all.Count < options.MaxOutstanding
         && _bytes < options.MaxOutstandingBytes && _next - Lowest < ClientSessions.MaxResults);
 
     /// <summary>The lowest outstanding sequence, or the next one if none is outstanding.</summary>
     private ulong Lowest { get; set; } = 1;
 
-    /// <summary>Gives it a sequence and hands it to the leader, or parks it until there is one.</summary>
+    /// <summary>Assigns a sequence number and sends the proposal, or parks it until there is a leader.</summary>
     public void Take(Proposal proposal, RaftCore core, long now)
     {
         proposal.Sequence = _next++;
@@ -35,7 +34,6 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         Send(proposal, core, now);
     }
 
-    /// <summary>Hands over what was parked.</summary>
     public void SendParked(RaftCore core, long now)
     {
         if (_parked.Count == 0 || core.Leader.IsNone)
@@ -46,15 +44,15 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             Send(proposal, core, now);
     }
 
-    /// <summary>The leader changed: what the old one was given may be lost.</summary>
+    /// <summary>Parks all proposals for resending, because the old leader may have lost them.</summary>
     public void ParkAll()
     {
         foreach (var proposal in _all.Values)
             Park(proposal);
     }
 
-    /// <summary>Time passed: gives up what waited for too long, and doubts what a leader elsewhere was given.</summary>
-    /// <param name="leads">this member does: what it has taken is in its own log</param>
+    /// <summary>Fails timed-out proposals, and parks unconfirmed forwarded ones for resending.</summary>
+    /// <param name="leads">this member is the leader, so its proposals are already in its own log</param>
     public void Tick(long now, bool leads)
     {
         if (IsEmpty)
@@ -71,7 +69,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         }
     }
 
-    /// <summary>A command came out of the log.</summary>
+    /// <summary>Completes the proposal of an applied command.</summary>
     public void Complete(AppliedCommand command)
     {
         if (command.Client != client || Remove(command.Sequence) is not { } proposal)
@@ -82,14 +80,14 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             proposal.Fail(Failed(ProposalFailure.Overloaded, "the proposal was retried too late", proposal));
     }
 
-    /// <summary>The leader did not take a forwarded command.</summary>
+    /// <summary>The leader rejected a forwarded command.</summary>
     /// <param name="sequence">the ticket of the forward</param>
     public void Refuse(ulong sequence, ProposeResult why)
     {
         if (!_all.TryGetValue(sequence, out var proposal))
             return;
         proposal.Copies = Math.Max(0, proposal.Copies - 1);
-        Answer(proposal, why);
+        OnRejected(proposal, why);
     }
 
     public void FailAll(ProposalFailure failure, string why)
@@ -115,10 +113,10 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         if (answer == ProposeResult.Accepted)
             proposal.Copies++;
         else
-            Answer(proposal, answer);
+            OnRejected(proposal, answer);
     }
 
-    private void Answer(Proposal proposal, ProposeResult why)
+    private void OnRejected(Proposal proposal, ProposeResult why)
     {
         switch (why)
         {

@@ -4,17 +4,16 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Callers who wait until the state here is new enough. Those who come together share one question to the leader. Used
-/// by the node's loop only.
+/// Pending read barriers. Reads that arrive together share one ReadIndex request. Used by the node's loop only.
 /// </summary>
-/// <param name="firstTicket">random: tickets are never used twice, by another life of this node neither</param>
+/// <param name="firstTicket">random, so that tickets are not reused after a restart</param>
 internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicket)
 {
     private const int MaxWaiting = 16 * 1024;
 
     private readonly List<NodeRequest.Read> _new = [];
-    private readonly Dictionary<ulong, Question> _asked = [];
-    private readonly List<Question> _answered = [];
+    private readonly Dictionary<ulong, ReadBatch> _inFlight = [];
+    private readonly List<ReadBatch> _confirmed = [];
     private ulong _ticket = firstTicket;
     private int _waiting;
 
@@ -31,56 +30,56 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
         _new.Add(read);
     }
 
-    /// <summary>Asks for all who came since the last time, if there is anybody to ask.</summary>
+    /// <summary>Requests a read index for all new reads, if there is a leader.</summary>
     public void Ask(RaftCore core, long now)
     {
         if (_new.Count == 0 || core.Leader.IsNone)
             return;
-        _asked.Add(++_ticket, new Question([.. _new]) { AskedAt = now });
+        _inFlight.Add(++_ticket, new ReadBatch([.. _new]) { AskedAt = now });
         _new.Clear();
         core.Read(_ticket);
     }
 
-    /// <summary>The core answers a question: it may be asked again at the next tick.</summary>
+    /// <summary>Handles a ReadIndex result. Rejected reads are retried at the next tick.</summary>
     public void Answer(ReadReady answer)
     {
-        if (!_asked.Remove(answer.Ticket, out var question))
+        if (!_inFlight.Remove(answer.Ticket, out var batch))
             return;
         if (answer.Index == 0)
-            _new.AddRange(question.Reads);
+            _new.AddRange(batch.Reads);
         else
-            _answered.Add(question with { Index = answer.Index });
+            _confirmed.Add(batch with { Index = answer.Index });
     }
 
     /// <summary>Completes those whose index is applied.</summary>
     public void Complete(ulong applied)
     {
-        if (_answered.Count == 0)
+        if (_confirmed.Count == 0)
             return;
-        foreach (var read in _answered.Where(question => question.Index <= applied).SelectMany(each => each.Reads))
+        foreach (var read in _confirmed.Where(batch => batch.Index <= applied).SelectMany(each => each.Reads))
         {
             _waiting--;
             read.Complete();
         }
-        _answered.RemoveAll(question => question.Index <= applied);
+        _confirmed.RemoveAll(batch => batch.Index <= applied);
     }
 
-    /// <summary>Time passed: doubts questions without answer, and gives up what waited for too long.</summary>
+    /// <summary>Retries unanswered requests, and fails the reads that have timed out.</summary>
     public void Tick(long now)
     {
         if (_waiting == 0)
             return;
-        foreach (var (ticket, question) in _asked.ToArray())
+        foreach (var (ticket, batch) in _inFlight.ToArray())
         {
-            if (now - question.AskedAt <= options.LongestElectionTicks)
+            if (now - batch.AskedAt <= options.LongestElectionTicks)
                 continue;
-            _asked.Remove(ticket);
-            _new.AddRange(question.Reads);
+            _inFlight.Remove(ticket);
+            _new.AddRange(batch.Reads);
         }
         var why = $"the managers did not respond within {options.ProposalTimeout.TotalSeconds:0.#} s";
         FailWhere(IsTooOld, ProposalFailure.Overloaded, why);
-        // These stay until their index is applied, however late; their callers do not wait for that.
-        foreach (var read in _answered.SelectMany(question => question.Reads).Where(IsTooOld))
+        // These batches stay until their index is applied, but their callers still time out.
+        foreach (var read in _confirmed.SelectMany(batch => batch.Reads).Where(IsTooOld))
             read.Fail(Failed(ProposalFailure.Overloaded, why));
 
         bool IsTooOld(NodeRequest.Read read) => now - read.TakenAt > options.TicksOf(options.ProposalTimeout);
@@ -88,10 +87,10 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
 
     public void FailAll(ProposalFailure failure, string why)
     {
-        foreach (var question in _asked.Values.Concat(_answered))
-            _new.AddRange(question.Reads);
-        _asked.Clear();
-        _answered.Clear();
+        foreach (var batch in _inFlight.Values.Concat(_confirmed))
+            _new.AddRange(batch.Reads);
+        _inFlight.Clear();
+        _confirmed.Clear();
         FailWhere(_ => true, failure, why);
     }
 
@@ -110,7 +109,7 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
     private static ProposalException Failed(ProposalFailure failure, string why) =>
         new(failure, $"the cluster state could not be confirmed: {why}. Try again.");
 
-    private sealed record Question(ImmutableArray<NodeRequest.Read> Reads)
+    private sealed record ReadBatch(ImmutableArray<NodeRequest.Read> Reads)
     {
         public long AskedAt { get; init; }
 

@@ -2,10 +2,8 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// A command on its way into the log, and the one who waits for it. After the inbox: for the loop only.
-/// </summary>
-/// <param name="fenceTerm">the only term in which it may count; 0: any</param>
+/// <summary>A proposed command and its pending result. Only the loop accesses it once it leaves the inbox.</summary>
+/// <param name="fenceTerm">the only term in which it may take effect; 0 for any term</param>
 internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, CancellationToken ct)
 {
     private readonly TaskCompletionSource<Applied> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -14,12 +12,12 @@ internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, Ca
 
     public ulong FenceTerm { get; } = fenceTerm;
 
-    /// <summary>The proposer gave up: the command need not be written any more.</summary>
+    /// <summary>The caller cancelled, so the command need not be written.</summary>
     public bool IsWithdrawn => ct.IsCancellationRequested;
 
     public Task<Applied> Outcome => _done.Task;
 
-    /// <summary>0 before it has one.</summary>
+    /// <summary>0 until assigned.</summary>
     public ulong Sequence { get; set; }
 
     /// <summary>Copies that were handed to a leader and not refused.</summary>

@@ -7,10 +7,10 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Raft;
 
-/// <summary>What a node works with besides its options.</summary>
+/// <summary>A node's dependencies.</summary>
 internal sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimeProvider Time)
 {
-    /// <summary>Newest of commands that the state machine reads: the others are told. 0: nobody is to know.</summary>
+    /// <summary>The latest command format that the state machine reads, announced to peers; 0 for none.</summary>
     public int Format { get; init; }
 
     public IPeerTransport Transport { get; init; } = new NoPeers();
@@ -22,11 +22,10 @@ internal sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimePr
     /// <inheritdoc cref="RaftStorageOptions.Seal"/>
     public DiskSeal? Seal { get; init; }
 
-    /// <summary>Who this member is when its directory was never used; null: the first of a new group.</summary>
+    /// <summary>The member's identity for a new directory; null to bootstrap a new group.</summary>
     public NewMember? IfNew { get; init; }
 }
 
-/// <summary>What a node's loop is made of.</summary>
 internal sealed class NodeLoopContext
 {
     private ulong _appliedIndex;
@@ -41,7 +40,7 @@ internal sealed class NodeLoopContext
 
     public required ReplicatedState State { get; init; }
 
-    /// <summary>What the newest snapshot stands for; the state is restored from it.</summary>
+    /// <summary>The position and membership of the snapshot from which the state was restored.</summary>
     public required AppliedState Start { get; init; }
 
     public required NodeInbox Inbox { get; init; }
@@ -63,9 +62,7 @@ internal sealed class NodeLoopContext
 
     public void Applied(ulong index) => Volatile.Write(ref _appliedIndex, index);
 
-    /// <summary>
-    /// A connection to it stands; at the leader also: it answers. On the loop's thread only.
-    /// </summary>
+    /// <summary>The member is connected and, if this is the leader, responding. Call on the loop only.</summary>
     public bool IsReachable(MemberId member) => member == Self || (Transport.LinkTo(member).IsUp
         && (Core.Role != RaftRole.Leader || Core.Progress.Any(known => known.Id == member && known.IsActive)));
 }

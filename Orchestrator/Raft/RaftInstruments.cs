@@ -3,7 +3,6 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>What a manager's log counts.</summary>
 internal static class RaftInstruments
 {
     public static readonly Histogram<double> Transactions = Instruments.Seconds(

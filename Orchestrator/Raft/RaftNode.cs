@@ -6,17 +6,17 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
 
-/// <summary>One member of the managers' group: its door for proposers, operators and peers, and its life.</summary>
+/// <summary>One Raft member: its lifecycle, and the entry point for proposals, operations and peers.</summary>
 /// <remarks>
-/// <see cref="NodeLoop"/> does the work. Every exception of the disk or the state machine ends it for good. A group of
-/// one is a group like any other: what is flushed here is committed.
+/// <see cref="NodeLoop"/> does the work. Any disk or state machine exception is fatal. A single-member group works
+/// like any other: an entry is committed once it is flushed.
 /// </remarks>
 internal sealed partial class RaftNode : IProposer, IAsyncDisposable
 {
     private static readonly TimeSpan KeyLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>For a snapshot to be written.</summary>
-    private static readonly TimeSpan KeyPause = TimeSpan.FromMilliseconds(100);
+    /// <summary>The poll interval while a key rotation waits for snapshots.</summary>
+    private static readonly TimeSpan RotationPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly NodeLoopContext _context;
     private readonly NodeLoop _loop;
@@ -46,8 +46,8 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     public TimeSpan TransferLimit => 3 * _context.Options.Election;
 
     /// <summary>
-    /// Opens the directory and restores the newest snapshot; what is behind it is applied when the group has confirmed
-    /// it. Blocks; call it before serving.
+    /// Opens the directory and restores the latest snapshot. Later entries are applied once the group confirms them.
+    /// Blocks; call it before serving.
     /// </summary>
     /// <exception cref="LogException">in use, newer version, corrupt, another node's, or the disk fails</exception>
     /// <exception cref="ArgumentException">the options do not fit together</exception>
@@ -61,9 +61,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         return node;
     }
 
-    /// <summary>
-    /// On any member: the command goes to whoever leads, again if the leader changes, and counts once.
-    /// </summary>
+    /// <summary>Works on any member. The command is retried across leader changes and applied at most once.</summary>
     /// <remarks>
     /// The bytes must not change until the call returns, nor later when it was cancelled. A cancelled command may
     /// still be applied.
@@ -76,14 +74,14 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     internal ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, ulong fenceTerm, CancellationToken ct) =>
         new(_context.Inbox.ProposeAsync(new Proposal(command, fenceTerm, ct), ct));
 
-    /// <summary>On any member: the leader confirms with a quorum how far the state must be.</summary>
-    /// <exception cref="ProposalException">there is no leader, or no answer in time</exception>
+    /// <summary>Works on any member: waits until the local state has reached a quorum-confirmed read index.</summary>
+    /// <exception cref="ProposalException">there is no leader, or the request timed out</exception>
     public ValueTask ReadBarrierAsync(CancellationToken ct) =>
         new(_context.Inbox.AskAsync(new NodeRequest.Read(ct), ct));
 
-    /// <summary>Completes when all that the group had agreed on before is applied here. The loop must run.</summary>
+    /// <summary>Completes when all earlier commits are applied locally. The loop must be running.</summary>
     /// <exception cref="LogException">the disk failed or an entry cannot be applied</exception>
-    /// <exception cref="ProposalException">there is no leader, or no answer in time</exception>
+    /// <exception cref="ProposalException">there is no leader, or the request timed out</exception>
     public async Task ReadyAsync(CancellationToken ct)
     {
         try
@@ -97,8 +95,8 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     }
 
     /// <summary>
-    /// Gives an empty state machine all that this member's log holds. After a restart, only a leader can confirm the
-    /// entries behind the snapshot, so the result may contain entries that are never committed.
+    /// Loads this member's whole log into an empty state machine. After a restart, only a leader can confirm the
+    /// entries after the snapshot, so the result may contain entries that are never committed.
     /// </summary>
     /// <exception cref="ProposalException">the node is stopping</exception>
     /// <exception cref="LogException">an entry cannot be applied</exception>
@@ -114,15 +112,15 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
             copy.Apply(entry);
     }
 
-    /// <summary>When a key of the log's files was made or forgotten last.</summary>
+    /// <summary>When a log encryption key was last created or deleted.</summary>
     public DateTimeOffset KeysChangedAt => _context.Disk.KeysChangedAt;
 
     /// <summary>
-    /// A new key for the log's files; completes when what the old one encrypted is gone. A change of keys that is under
-    /// way is only brought to its end.
+    /// Rotates the log's key, and completes when no file uses the old key. If a rotation is already in progress, only
+    /// finishes that one.
     /// </summary>
-    /// <exception cref="ProposalException">the new key may be in use, and the old one is still needed: there is no
-    /// leader, or it took too long. It goes with the next snapshots</exception>
+    /// <exception cref="ProposalException">no leader, or a timeout. The new key may be in use, and the old one is
+    /// deleted after later snapshots</exception>
     /// <exception cref="LogException">the disk failed</exception>
     public async Task RotateKeyAsync(CancellationToken ct)
     {
@@ -135,13 +133,13 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
                 throw new ProposalException(ProposalFailure.Overloaded, "the new key is in use, but files encrypted "
                     + $"with the old key still exist after {KeyLimit.TotalSeconds:0} s: they will be deleted after "
                     + "the next snapshots");
-            // Snapshots stand for entries: without a new one there is nothing to take the next one of.
+            // A new snapshot needs a new entry, so propose a no-op.
             await ProposeAsync(default, CommandEnvelope.NoTerm, ct);
-            await Task.Delay(KeyPause, Time, ct);
+            await Task.Delay(RotationPoll, Time, ct);
         }
     }
 
-    /// <summary>Completes with this member's present time of office, or its next; null when the node ends.</summary>
+    /// <summary>Returns the current leadership or waits for the next; null when the node stops.</summary>
     public Task<Leadership?> LeadAsync(CancellationToken ct) => _context.Board.LeadAsync(ct);
 
     /// <summary>The status now, and after each change of leader or members. A slow reader skips some.</summary>
@@ -150,12 +148,12 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     /// <summary>Only within <see cref="ChangeAsync"/> and <see cref="CallAsync"/>.</summary>
     internal bool IsReachable(MemberId member) => _context.IsReachable(member);
 
-    /// <summary>For messages of peers: whoever brings one waits until there is room for it.</summary>
-    /// <param name="bytes">about its size</param>
+    /// <summary>Delivers a peer's message, waiting while the inbox is full.</summary>
+    /// <param name="bytes">its approximate size</param>
     public ValueTask ReceiveAsync(Message message, int bytes, CancellationToken ct) =>
         _context.Inbox.ReceiveAsync(message, bytes, ct);
 
-    /// <summary>Asks the core for an entry; completes when it is applied here.</summary>
+    /// <summary>Proposes a membership change, and completes when it is applied locally.</summary>
     /// <param name="ask">runs on the loop; may throw <see cref="MembershipException"/></param>
     internal Task ChangeAsync(Func<RaftCore, LogPosition> ask, CancellationToken ct) =>
         _context.Inbox.AskAsync(new NodeRequest.Change(ask, ct), ct);
@@ -164,7 +162,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     internal Task CallAsync(Action<RaftCore> action, CancellationToken ct) =>
         _context.Inbox.AskAsync(new NodeRequest.Call(action, ct), ct);
 
-    /// <summary>The loop. Returns when cancelled; throws when the node can never go on. Call it once.</summary>
+    /// <summary>Runs the loop until cancelled; throws on a fatal error. Call it once.</summary>
     /// <exception cref="LogException">the disk failed or an entry cannot be applied: end the process</exception>
     public async Task RunAsync(CancellationToken ct)
     {
@@ -188,7 +186,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the loop, waits for the disk as long as the options say, and gives the directory free.</summary>
+    /// <summary>Stops the loop, waits a limited time for the disk, and releases the directory.</summary>
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) != 0)

@@ -14,43 +14,40 @@ public sealed record RaftNodeOptions
 
     private const int LargestProposal = 1024 * 1024 * 1024;
 
-    /// <summary>For the log's files alone; made when it is missing.</summary>
+    /// <summary>Dedicated to the log; created if missing.</summary>
     public required string Directory { get; init; }
 
     /// <summary>Node id of this manager. A directory that another node wrote is refused.</summary>
     public required string Node { get; init; }
 
-    /// <summary>Where the others reach this manager; empty while there are no others.</summary>
+    /// <summary>This manager's address for peers; empty while it has none.</summary>
     public string Address { get; init; } = "";
 
-    /// <summary>The grain of all times below. 10 ms to 1 s.</summary>
+    /// <summary>The resolution of all times below, from 10 ms to 1 s.</summary>
     public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>A leader is silent no longer than this. A whole number of ticks.</summary>
+    /// <summary>The leader's heartbeat interval, a whole number of ticks.</summary>
     public TimeSpan Heartbeat { get; init; } = DefaultHeartbeat;
 
-    /// <summary>
-    /// A follower waits at least so long for a sign of the leader, and at most twice as long, before it stands for
-    /// election. At least 5 heartbeats.
-    /// </summary>
+    /// <summary>The minimum election timeout, at least 5 heartbeats. The actual one is up to twice as long.</summary>
     public TimeSpan Election { get; init; } = DefaultElection;
 
     /// <summary>Bytes of one command; larger ones are refused.</summary>
     public int MaxProposalBytes { get; init; } = DefaultMaxProposalBytes;
 
-    /// <summary>Commands that wait for the loop, and as many other requests; more wait in line.</summary>
+    /// <summary>The capacity of the proposal queue and of the request queue. Further callers wait.</summary>
     public int InboxCapacity { get; init; } = 1024;
 
-    /// <summary>Calls that wait in line; more are refused.</summary>
+    /// <summary>How many callers may wait for queue space; more are rejected.</summary>
     public int MaxWaiting { get; init; } = 16 * 1024;
 
-    /// <summary>Commands that have a place in line for the log and no outcome yet.</summary>
+    /// <summary>The maximum number of proposals that the loop has accepted but not resolved.</summary>
     public int MaxOutstanding { get; init; } = 4096;
 
-    /// <summary>Bytes of those; one always fits.</summary>
+    /// <summary>The maximum total size of those proposals; one always fits.</summary>
     public long MaxOutstandingBytes { get; init; } = 32 * 1024 * 1024;
 
-    /// <summary>After this a command or read is given up, though there is a leader.</summary>
+    /// <summary>A proposal or read fails after this time, even if there is a leader.</summary>
     public TimeSpan ProposalTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Entries after which a snapshot is taken.</summary>
@@ -64,10 +61,10 @@ public sealed record RaftNodeOptions
     /// <summary>Bytes of commands after which a snapshot is taken, even after fewer entries.</summary>
     public long SnapshotBytes { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>Entries behind a snapshot's position that stay for members that lag a little.</summary>
+    /// <summary>How many entries covered by a snapshot are kept for slightly lagging members.</summary>
     public int KeptEntries { get; init; } = 1000;
 
-    /// <summary>Bytes of those at most.</summary>
+    /// <summary>The maximum total size of those entries.</summary>
     public long KeptBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>A new segment file begins when the last one has this many bytes.</summary>
@@ -78,7 +75,7 @@ public sealed record RaftNodeOptions
 
     internal int ElectionTicks => TicksOf(Election);
 
-    /// <summary>The longest time that a follower waits before it stands for election.</summary>
+    /// <summary>The maximum randomized election timeout.</summary>
     internal int LongestElectionTicks => 2 * ElectionTicks;
 
     internal int TicksOf(TimeSpan time) => (int)Math.Min(time.Ticks / Tick.Ticks, int.MaxValue);

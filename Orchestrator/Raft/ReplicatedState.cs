@@ -7,12 +7,10 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// All that the log drives: the state machine, and the sessions that keep a command from counting twice.
-/// </summary>
+/// <summary>The replicated state: the state machine, and the client sessions that deduplicate commands.</summary>
 /// <remarks>
 /// A snapshot is <see cref="CommandEnvelope.Mark"/>, a version, the length of the sessions (4 bytes, little-endian),
-/// the sessions and the state machine's own. Snapshots and commands without the mark are of the time before sessions.
+/// the sessions and the state machine's snapshot. Snapshots and commands without the mark predate sessions.
 /// </remarks>
 internal sealed class ReplicatedState(IStateMachine machine)
 {
@@ -21,8 +19,8 @@ internal sealed class ReplicatedState(IStateMachine machine)
 
     private readonly ClientSessions _sessions = new();
 
-    /// <summary>What became of the entry's command; null when it has none, or one that nobody waits for.</summary>
-    /// <exception cref="LogException">the command cannot be read: to skip it would make this member differ</exception>
+    /// <summary>Returns the result; null if the entry has no command, or one without a client session.</summary>
+    /// <exception cref="LogException">the command is unreadable; skipping it would make replicas diverge</exception>
     public AppliedCommand? Apply(LogEntry entry)
     {
         if (entry.Kind != EntryKind.Command)
@@ -101,7 +99,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
         };
     }
 
-    /// <summary>Bytes of the sessions; null for a snapshot without.</summary>
+    /// <summary>The size of the session data in bytes; null if the snapshot has none.</summary>
     private static int? SessionsIn(ReadOnlySpan<byte> snapshot)
     {
         if (snapshot is not [CommandEnvelope.Mark, ..])
@@ -132,9 +130,9 @@ internal sealed class ReplicatedState(IStateMachine machine)
     }
 }
 
-/// <summary>A command that came out of the log, for whoever waits for it.</summary>
+/// <summary>The outcome of an applied command, for its proposer.</summary>
 internal readonly record struct AppliedCommand(UInt128 Client, ulong Sequence)
 {
-    /// <summary>Null: nobody knows any more whether an earlier copy was applied; this one was not.</summary>
+    /// <summary>Null if it is no longer known whether an earlier copy was applied; this one was not.</summary>
     public Applied? Result { get; init; }
 }

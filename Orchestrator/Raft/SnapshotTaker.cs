@@ -2,22 +2,18 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft;
 
-/// <summary>
-/// Decides when a snapshot is due, and how much of the log stays behind it. Used by the node's loop only.
-/// </summary>
+/// <summary>Decides when to take a snapshot, and how much of the log to keep. Used by the node's loop only.</summary>
 /// <remarks>
-/// What stays is for members that lag a little: entries are cheaper to send than the whole state. While files of an old
-/// key are left, it stays in memory only, and a snapshot is due with the next entries, so that those files go: the
-/// newest two snapshots and what lies behind the older one are under the new key then.
+/// Kept entries serve slightly lagging members, since they are cheaper to send than a snapshot. During a key rotation
+/// they are kept in memory only, and any new entry triggers a snapshot. The old key's files can be deleted once the
+/// latest two snapshots and the log after the older one use the new key.
 /// </remarks>
 internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
 {
-    /// <summary>
-    /// For one key. Two do, or three when one was under way; more must not come where they change nothing.
-    /// </summary>
-    private const int MostForKey = 4;
+    /// <summary>Caps the snapshots per key rotation. Two suffice, or three if one was already in progress.</summary>
+    private const int MaxPerKey = 4;
 
-    /// <summary>A state up to this size costs little to write, however few bytes of the log it makes up for.</summary>
+    /// <summary>A state up to this size is cheap to snapshot, however little of the log that compacts.</summary>
     private const long SmallState = 4 * 1024 * 1024;
 
     /// <summary>A restart replays the log, so the log may grow only by this part of a large state.</summary>
@@ -30,13 +26,13 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     private ulong _key;
     private int _forKey;
     private long _bytes;
-    private bool _isUnderWay;
+    private bool _inProgress;
     private bool _isWanted;
 
-    private bool IsDue => !_isUnderWay
+    private bool IsDue => !_inProgress
         && (_isWanted
             || (((ulong)_entries >= Interval || _bytes >= options.SnapshotBytes) && IsWorthIt)
-            || (_entries > 0 && disk.HasOldKeys && _forKey < MostForKey));
+            || (_entries > 0 && disk.HasOldKeys && _forKey < MaxPerKey));
 
     private ulong Interval => options.SnapshotEntriesOverride() ?? (ulong)options.SnapshotEntries;
 
@@ -52,25 +48,25 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
             _recentBytes -= _recent.Dequeue().Bytes;
     }
 
-    /// <summary>One is due, whatever was applied since the last.</summary>
+    /// <summary>Forces a snapshot, regardless of what was applied since the last one.</summary>
     public void Want() => _isWanted = true;
 
-    /// <summary>The state was replaced from elsewhere.</summary>
+    /// <summary>Resets the counters after a leader's snapshot was installed.</summary>
     public void Restart()
     {
         (_entries, _bytes, _recentBytes) = (0, 0, 0);
         _recent.Clear();
     }
 
-    /// <summary>Captures the state now, if a snapshot is due; it is serialized and written beside the loop.</summary>
-    /// <param name="then">called on the loop with the first index of the log that stays</param>
+    /// <summary>Captures the state if a snapshot is due. It is serialized and written in the background.</summary>
+    /// <param name="then">called on the loop with the first log index to keep</param>
     public void TakeIfDue(AppliedState applied, ReplicatedState state, Action<AppliedState, ulong> then)
     {
         if (disk.KeyId != _key)
             (_key, _forKey) = (disk.KeyId, 0);
         if (!IsDue)
             return;
-        (_isUnderWay, _isWanted) = (true, false);
+        (_inProgress, _isWanted) = (true, false);
         if (disk.HasOldKeys)
             _forKey++;
         var keepFrom = _recent.TryPeek(out var oldest) ? oldest.Index : applied.Position.Index + 1;
@@ -80,12 +76,12 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
             _stateBytes = bytes;
             then(applied, keepFrom);
             disk.RemoveThrough(
-                disk.HasOldKeys ? applied.Position.Index : keepFrom - 1, () => _isUnderWay = false);
+                disk.HasOldKeys ? applied.Position.Index : keepFrom - 1, () => _inProgress = false);
         });
     }
 
     private readonly record struct Recent(ulong Index, int Bytes);
 }
 
-/// <summary>How far the state machine is, and who belonged to the group then.</summary>
+/// <summary>The last applied position, and the membership at that position.</summary>
 internal readonly record struct AppliedState(LogPosition Position, Membership Membership);

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Where the node's loop shows how things stand, for everybody else.</summary>
+/// <summary>Publishes the node's status from its loop to other threads.</summary>
 internal sealed class StatusBoard(MemberStatus first)
 {
     private readonly Lock _gate = new();
@@ -13,7 +13,7 @@ internal sealed class StatusBoard(MemberStatus first)
 
     public MemberStatus Current => Volatile.Read(ref _current);
 
-    /// <summary>Wakes those who wait only if the leader, the members or this member's office changed.</summary>
+    /// <summary>Wakes watchers only if the leader, the membership or this member's leadership changed.</summary>
     public void Show(MemberStatus status, Leadership? leadership)
     {
         TaskCompletionSource? changed = null;
@@ -27,7 +27,6 @@ internal sealed class StatusBoard(MemberStatus first)
         changed?.SetResult();
     }
 
-    /// <summary>Nothing more will be shown.</summary>
     public void Close()
     {
         lock (_gate)
@@ -51,9 +50,7 @@ internal sealed class StatusBoard(MemberStatus first)
         }
     }
 
-    /// <summary>
-    /// Completes with this member's next time of office, or the present one; null when the node ends.
-    /// </summary>
+    /// <summary>Returns the current leadership or waits for the next; null when the node stops.</summary>
     public async Task<Leadership?> LeadAsync(CancellationToken ct)
     {
         while (true)

@@ -2,17 +2,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Raft;
 
-/// <summary>Shows on the board how things stand. For the node's loop only.</summary>
+/// <summary>Builds the member's status and publishes it. For the node's loop only.</summary>
 internal sealed partial class StatusView(NodeLoopContext context)
 {
-    private const string Silent =
+    private const string Unresponsive =
         "the manager is connected but does not respond: it is hung, cannot connect back, or has lost data";
 
     private readonly ILogger _logger = context.Outside.Logger;
     private ImmutableArray<PeerStatus> _peers = [];
-    private bool _hasToldOfLoss;
+    private bool _hasLoggedLoss;
 
-    /// <summary>Looks at the others: often enough for people, too costly for each turn.</summary>
+    /// <summary>Refreshes the peer statuses once per tick; doing so on every turn would be too costly.</summary>
     public void Tick()
     {
         var peers = ImmutableArray.CreateBuilder<PeerStatus>();
@@ -23,7 +23,7 @@ internal sealed partial class StatusView(NodeLoopContext context)
             var link = context.Transport.LinkTo(member.Id);
             var known = context.Core.Progress.FirstOrDefault(each => each.Id == member.Id);
             var isReachable = context.IsReachable(member.Id);
-            var problem = link.IsUp && !isReachable ? Silent : link.Problem;
+            var problem = link.IsUp && !isReachable ? Unresponsive : link.Problem;
             peers.Add(new PeerStatus(member, known.Match, isReachable, problem) { Format = link.Format });
         }
         _peers = peers.ToImmutable();
@@ -49,9 +49,9 @@ internal sealed partial class StatusView(NodeLoopContext context)
             LostData = core.LostData ?? "",
         };
         context.Board.Show(status, leadership);
-        if (status.LostData.Length > 0 && !_hasToldOfLoss)
+        if (status.LostData.Length > 0 && !_hasLoggedLoss)
             LogLostData(status.LostData);
-        _hasToldOfLoss |= status.LostData.Length > 0;
+        _hasLoggedLoss |= status.LostData.Length > 0;
     }
 
     [LoggerMessage(LogLevel.Critical, "this manager no longer participates in the Raft group: {Why}")]

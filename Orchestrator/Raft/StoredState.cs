@@ -2,13 +2,13 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Raft;
 
-/// <summary>What a member that does not run would know if all were agreed on that its log holds.</summary>
+/// <summary>Reads a stopped member's state as if its whole log were committed.</summary>
 internal static class StoredState
 {
-    /// <summary>For a look only: nothing of it may be told to anybody as the group's word.</summary>
-    /// <param name="options">of the member; its directory holds one</param>
-    /// <param name="context">its state machine is empty; afterwards it has the state</param>
-    /// <exception cref="LogException">the directory cannot be used, or an entry not be applied</exception>
+    /// <summary>For inspection only: the result must not be presented as committed state.</summary>
+    /// <param name="options">the member's options; its directory must contain member state</param>
+    /// <param name="context">has an empty state machine, which receives the state</param>
+    /// <exception cref="LogException">the directory is unusable, or an entry cannot be applied</exception>
     public static void Read(RaftNodeOptions options, RaftContext context)
     {
         var opened = RaftStorage.Open(
@@ -17,7 +17,7 @@ internal static class StoredState
         Replay(opened, context);
     }
 
-    /// <summary>Applies all that the directory holds, also what the group may not have committed.</summary>
+    /// <summary>Applies the snapshot and all entries, including possibly uncommitted ones.</summary>
     /// <exception cref="LogException">an entry cannot be applied</exception>
     public static ReplicatedState Replay(OpenedStorage opened, RaftContext context)
     {

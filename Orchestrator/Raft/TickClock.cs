@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft;
 
-/// <summary>Counts the ticks that are due, by a clock that nobody sets.</summary>
+/// <summary>Counts elapsed ticks on the monotonic clock.</summary>
 internal sealed class TickClock : IDisposable
 {
     private readonly TimeProvider _time;

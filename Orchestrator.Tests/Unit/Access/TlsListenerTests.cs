@@ -33,7 +33,7 @@ public sealed class TlsListenerTests
     {
         _host = await ApiHost.StartManagerAsync();
         _directory = Directory.CreateTempSubdirectory("swarmnet-tls-");
-        _fallback = WebCertificate.OfOurOwn(Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
+        _fallback = WebCertificate.SelfSigned(Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
         var options = new DaemonOptions { TlsHosts = [new IPEndPoint(IPAddress.Loopback, 0)] };
         _server = await TlsApiServer.StartAsync(new HostContext(options, TimeProvider.System, NullLoggerFactory.Instance), _host.Context, _fallback);
     }

@@ -30,7 +30,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     public string Notice { get; set; } = "";
 
     /// <summary>Of commands in containers.</summary>
-    public Func<string, CommandEnd> Answer { get; set; } = static _ => new CommandEnd(0, "");
+    public Func<string, ExecResult> Answer { get; set; } = static _ => new ExecResult(0, "");
 
     public bool SendsEvents { get; set; } = true;
 
@@ -140,7 +140,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
         Notify(containerId);
     }
 
-    public async Task<CommandEnd> ExecuteAsync(
+    public async Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         await CallAsync($"execute {containerId} {command[^1]}", ct);

@@ -204,7 +204,7 @@ public sealed class GatewayRoutesTests
         var (before, node) = (_table, _plane.State.Node(new("idle"))!);
         _table = _table.After(_plane.State, _now);
         var set = _session.Next(_table, node, hasGateway);
-        Assert.That(set is null or { Complete: true } || new RouteNews(before.Routes, _table).Concerns(node.Id), "the session is woken");
+        Assert.That(set is null or { Complete: true } || new RouteImpact(before.Routes, _table).Concerns(node.Id), "the session is woken");
         return set;
     }
 

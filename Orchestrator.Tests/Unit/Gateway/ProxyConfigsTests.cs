@@ -15,7 +15,7 @@ public sealed class ProxyConfigsTests
     {
         var desired = DesiredOf(Domain, TaskOf("web", 5, node: 2), TaskOf("web", 6, node: 2) with { Serves = false });
         var config = ProxyConfigs.Of(desired);
-        Assert.That(desired.NeedARouter);
+        Assert.That(desired.NeedsRouter);
         Assert.That(config.SourceAddress, Is.EqualTo("169.254.0.1"));
         Assert.That(config.Services.Single().Tasks.Select(task => task.Address), Is.EqualTo(["10.0.1.5"]));
         Assert.That(config.Certificates.Single().Host, Is.EqualTo("web.test"));
@@ -85,7 +85,7 @@ public sealed class ProxyConfigsTests
         Assert.That(ProxyConfigs.IsMeshReady(unlisted, before, task.Id));
         Assert.That(ProxyConfigs.IsMeshReady(unlisted, MeshDiversion.None, task.Id), Is.False);
 
-        NetworkWishes Joining(NetworkWishes to, string network) => to with
+        NetworkIntent Joining(NetworkIntent to, string network) => to with
         {
             Joining = to.Joining.SetItem(task.Id, new TaskNetworks(
                 task.Id, [new AssignedNetwork { Network = new RoutedNetwork { Id = new NetworkId(network), Number = 1 } }], null)),
@@ -143,7 +143,7 @@ public sealed class ProxyConfigsTests
         Addresses = [new NetworkAddress { Network = new NetworkId("app"), Address = $"10.0.1.{host}" }],
     };
 
-    private static NetworkWishes DesiredOf(HttpService http, params RoutedTask[] tasks) => new(
+    private static NetworkIntent DesiredOf(HttpService http, params RoutedTask[] tasks) => new(
         NetworkView.Empty.With(new NetworkSet
         {
             Complete = true, Self = 1, ResultsIn = 1, Tasks = [.. tasks],

@@ -125,7 +125,7 @@ internal sealed class RouteOptionTests : RouteFixture
         await SucceedAsync(Create("web", "--domain a.test --domain-forward-auth http://sso:9091"));
         Assert.That(ServerOf("web"), Is.Null);
         await SucceedAsync(Create("sso", "--network app"));
-        Assert.That((ServerOf("web")?.Port, RowOf("sso").IsToldWith([])), Is.EqualTo((9091, true)));
+        Assert.That((ServerOf("web")?.Port, RowOf("sso").IsVisibleTo([])), Is.EqualTo((9091, true)));
         await SucceedAsync(Update("sso", "--label-add swarmnet.allow-from=web:80"));
         Assert.That(ServerOf("web"), Is.Null);
         await SucceedAsync(Update("sso", "--label-add swarmnet.allow-from=web:9091"));

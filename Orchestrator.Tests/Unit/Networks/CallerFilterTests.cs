@@ -50,7 +50,7 @@ public sealed class CallerFilterTests
         Assert.That(PolicedTask.AllOf(Joining(DesiredOf([Guarded with { Endpoints = [] }])), []), Is.Empty);
         Assert.That(PolicedTask.AllOf(Joining(DesiredOf([Guarded], Web)), []), Is.Empty, "its address has a new owner");
 
-        static NetworkWishes Joining(NetworkWishes desired) => desired with
+        static NetworkIntent Joining(NetworkIntent desired) => desired with
         {
             Joining = desired.Joining.Add(new TaskId("new"), new TaskNetworks(
                 new TaskId("new"), [new AssignedNetwork { Network = Back, Address = "10.0.1.3" }], null)),
@@ -64,9 +64,9 @@ public sealed class CallerFilterTests
     public void A_bucket_holds_50_ms_but_at_least_two_packets(long rate, int mtu, string expected) =>
         Assert.That(ShapingDevices.Bucket("bi0", rate, mtu), Does.EndWith($"rate {rate}bit {expected}\n"));
 
-    private static CallerFilter FilterOf(NetworkWishes desired) => CallerFilter.Of(desired.View, PolicedTask.AllOf(desired, []));
+    private static CallerFilter FilterOf(NetworkIntent desired) => CallerFilter.Of(desired.View, PolicedTask.AllOf(desired, []));
 
-    private static NetworkWishes DesiredOf(RoutedService[] services, params RoutedTask[] tasks) => new(
+    private static NetworkIntent DesiredOf(RoutedService[] services, params RoutedTask[] tasks) => new(
         NetworkView.Empty.With(new NetworkSet { Complete = true, Self = 1, Services = [.. services], Tasks = [.. tasks] })!,
         [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
 

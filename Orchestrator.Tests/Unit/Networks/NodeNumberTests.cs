@@ -14,7 +14,7 @@ public sealed class NodeNumberTests
         Assert.That(NodeNumbers.Free(plane.State), Is.EqualTo(4));
         plane.Apply(Control.Store.Change.Delete(plane.State.Node(new NodeId("n2"))!));
         Assert.That(NodeNumbers.Free(plane.State), Is.EqualTo(2));
-        plane.Apply([.. Enumerable.Range(1, Defaults.MostNodeNumbers).Except([1, 3]).Select(number =>
+        plane.Apply([.. Enumerable.Range(1, Defaults.MaxNodeNumber).Except([1, 3]).Select(number =>
             Control.Store.Change.Create(new Node { Id = new NodeId($"m{number}"), Number = number }))]);
         Assert.That(NodeNumbers.Free(plane.State), Is.Zero);
     }

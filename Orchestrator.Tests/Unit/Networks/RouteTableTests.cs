@@ -280,7 +280,7 @@ public sealed class RouteTableTests
 
     private string[] Concerned(RouteTable before, RouteTable after)
     {
-        var news = new RouteNews(before.Routes, after);
+        var news = new RouteImpact(before.Routes, after);
         return [.. plane.State.Nodes.Values.Select(node => node.Id).Where(news.Concerns).Select(id => id.Value)];
     }
 }

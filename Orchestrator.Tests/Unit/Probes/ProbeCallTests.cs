@@ -46,7 +46,7 @@ internal sealed class ProbeCallTests
     [Test]
     public async Task What_a_program_writes_moves_nobodys_cursor()
     {
-        var runtime = new FakeRuntime(TimeProvider.System) { Answer = _ => new CommandEnd(1, "\u001b[2Jgone") };
+        var runtime = new FakeRuntime(TimeProvider.System) { Answer = _ => new ExecResult(1, "\u001b[2Jgone") };
         Assert.That(await AskAsync(ProbeWay.Command, "check", runtime: runtime),
             Is.EqualTo("the probe command exited with code 1:  [2Jgone"));
     }

@@ -9,8 +9,8 @@ namespace Orchestrator.Tests.Unit.Probes;
 [TestFixture]
 internal sealed class TaskProberTests
 {
-    private static readonly CommandEnd Yes = new(0, "");
-    private static readonly CommandEnd No = new(1, "still loading");
+    private static readonly ExecResult Yes = new(0, "");
+    private static readonly ExecResult No = new(1, "still loading");
 
     [Test]
     public async Task A_task_runs_when_it_is_ready_and_says_when_it_is_not_any_more()
@@ -42,7 +42,7 @@ internal sealed class TaskProberTests
     public async Task What_never_gets_ready_says_why_once_it_had_its_time()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Runtime.Answer = _ => new CommandEnd(null, "");
+        rig.Runtime.Answer = _ => new ExecResult(null, "");
         rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
         await PassAsync(rig, 15);
         await UntilErrorAsync(rig, "not ready: the probe command timed out after 5s");
@@ -138,7 +138,7 @@ internal sealed class TaskProberTests
     public async Task An_exec_probe_expands_a_secret_that_neither_its_status_nor_the_record_shows()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Runtime.Answer = argument => new CommandEnd(1, $"denied: {argument}");
+        rig.Runtime.Answer = argument => new ExecResult(1, $"denied: {argument}");
         var task = With("ready.exec=[\"check\",\"-p$(PASSWORD)\"]", "expand-variables=true");
         var secret = new FileReference { Id = new FileId("f1"), Name = "db", Target = "swarmnet.env:PASSWORD" };
         rig.Worker.Apply(Assignments.Complete(1, task with { Template = new() { Container = task.Template.Container with { Secrets = [secret] } } }));

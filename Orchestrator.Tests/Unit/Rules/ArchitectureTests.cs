@@ -73,7 +73,7 @@ public sealed class ArchitectureTests
     {
         string[] own =
         [
-            "Builders", "Chaos", "Compatibility", "Harness", "Manual", "Operations", "Peers", "Rules", "Samples", "Simulation",
+            "Applications", "Builders", "Chaos", "Compatibility", "Harness", "Manual", "Operations", "Peers", "Rules", "Samples", "Simulation",
             "Soak", "Upgrades",
         ];
         var folders = SourceTree.Tests.Select(file => file.Folder.Split('/').ElementAtOrDefault(2)).OfType<string>();

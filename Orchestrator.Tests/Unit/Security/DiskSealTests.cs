@@ -104,13 +104,13 @@ public sealed class DiskSealTests
     {
         File.Delete(Files[0]);
         var seal = Start();
-        using var stored = WebCertificate.OfOurOwn(Files[0], "host", TimeProvider.System, NullLogger.Instance, seal);
+        using var stored = WebCertificate.SelfSigned(Files[0], "host", TimeProvider.System, NullLogger.Instance, seal);
         var fingerprint = stored.Fingerprint;
         seal.Follow(() => _first);
         Assert.That(File.ReadAllText(Files[0]), Does.Not.Contain("PRIVATE KEY"));
 
         var locked = Start();
-        using var served = WebCertificate.OfOurOwn(Files[0], "host", TimeProvider.System, NullLogger.Instance, locked);
+        using var served = WebCertificate.SelfSigned(Files[0], "host", TimeProvider.System, NullLogger.Instance, locked);
         Assert.That(served.Fingerprint, Is.Not.EqualTo(fingerprint));
         locked.TryUnlock(UnlockKeys.Parse(_first)!);
         Assert.That(served.Fingerprint, Is.EqualTo(fingerprint));

@@ -40,7 +40,7 @@ public sealed class ServiceNameMeshTests
         Assert.That(ProxyTable.Empty.Next(config, TimeProvider.System).ByAlias[IPEndPoint.Parse("10.0.1.200:80")].Alias.IsFormer);
     }
 
-    private static NetworkWishes DesiredOf(params string[] listed)
+    private static NetworkIntent DesiredOf(params string[] listed)
     {
         string[] tasks = ["a", "a", "b", "plain"];
         var view = NetworkView.Empty.With(new NetworkSet
@@ -66,6 +66,6 @@ public sealed class ServiceNameMeshTests
                 }),
             ],
         })!;
-        return new NetworkWishes(view, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
+        return new NetworkIntent(view, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
     }
 }

@@ -21,7 +21,7 @@ public sealed class LivenessLoopTests
         sessions.Open(Id);
         var stall = new TaskCompletionSource();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var loop = new LivenessLoop(context, sessions, new NodeWriter(context), NullLogger.Instance) { Looked = _ => stall.Task }
+        var loop = new LivenessLoop(context, sessions, new NodeWriter(context), NullLogger.Instance) { AfterCheck = _ => stall.Task }
             .RunAsync(stop.Token);
 
         time.Advance(TimeSpan.FromMinutes(1));

@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Unit.Sessions;
 
 public sealed class NodeLivenessTests
 {
-    private readonly SortedDictionary<string, LastSign> seen = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, LastBeat> seen = new(StringComparer.Ordinal);
     private ControlPlane plane = null!;
     private DateTimeOffset start;
 
@@ -46,7 +46,7 @@ public sealed class NodeLivenessTests
     [Test]
     public void A_restarted_manager_waits_minutes_for_its_own_node()
     {
-        var signs = new SignsOfLife(seen, start) { Self = "one" };
+        var signs = new HeartbeatLog(seen, start) { Self = "one" };
         Assert.That(Judge(signs, 300).Lost, Is.Zero);
         Assert.That(Judge(signs, 630).Lost, Is.EqualTo(1));
     }
@@ -59,9 +59,9 @@ public sealed class NodeLivenessTests
         plane.AddNode("three");
         plane.AddNode("four");
         Heard(ownHeartbeat);
-        seen["two"] = new LastSign(start.AddSeconds(100));
-        seen["three"] = seen["four"] = new LastSign(start.AddSeconds(115));
-        var signs = NodeLiveness.Listen(plane.State, new SignsOfLife(seen, start) { Self = "one" }, start.AddSeconds(116));
+        seen["two"] = new LastBeat(start.AddSeconds(100));
+        seen["three"] = seen["four"] = new LastBeat(start.AddSeconds(115));
+        var signs = NodeLiveness.Listen(plane.State, new HeartbeatLog(seen, start) { Self = "one" }, start.AddSeconds(116));
         Assert.That(Judge(signs, 116).Lost, Is.EqualTo(lost));
     }
 
@@ -114,7 +114,7 @@ public sealed class NodeLivenessTests
     public void A_manager_that_has_stood_still_gives_each_node_time_to_be_heard_of_again()
     {
         Heard(100);
-        var signs = new SignsOfLife(seen, start) { ResumedAt = start.AddSeconds(500) };
+        var signs = new HeartbeatLog(seen, start) { ResumedAt = start.AddSeconds(500) };
         Assert.That(Judge(signs, 500), Is.EqualTo((0, 0)));
         Assert.That(Judge(signs, 519.9), Is.EqualTo((0, 0)));
         Assert.That(Judge(signs, 520), Is.EqualTo((1, 0)), "it is not back");
@@ -127,7 +127,7 @@ public sealed class NodeLivenessTests
     [Test]
     public void A_manager_that_stood_still_before_it_heard_of_anybody_waits_as_after_a_start()
     {
-        var signs = new SignsOfLife(seen, start) { ResumedAt = start.AddSeconds(25) };
+        var signs = new HeartbeatLog(seen, start) { ResumedAt = start.AddSeconds(25) };
         Assert.That(Judge(signs, 54.9), Is.EqualTo((1, 0)));
         Assert.That(Judge(signs, 55), Is.EqualTo((0, 1)));
     }
@@ -171,7 +171,7 @@ public sealed class NodeLivenessTests
         {
             Status = new NodeStatus { State = NodeState.Ready, Since = start.AddHours(1) },
         });
-        var signs = new SignsOfLife(seen, start) { Former = plane.State.Nodes.Keys.ToHashSet() };
+        var signs = new HeartbeatLog(seen, start) { Former = plane.State.Nodes.Keys.ToHashSet() };
         Assert.That(Judge(signs, 29.9), Is.EqualTo((1, 0)));
         Assert.That(Judge(signs, 30), Is.EqualTo((0, 1)));
     }
@@ -180,7 +180,7 @@ public sealed class NodeLivenessTests
     public void Who_is_down_already_is_not_called_down_again()
     {
         plane.SetNodeState("one", NodeState.Down);
-        Assert.That(Judge(new SignsOfLife(seen, start), 1000), Is.EqualTo((0, 0)));
+        Assert.That(Judge(new HeartbeatLog(seen, start), 1000), Is.EqualTo((0, 0)));
     }
 
     [Test]
@@ -222,7 +222,7 @@ public sealed class NodeLivenessTests
         AddOthers("two", "own");
         Heard(100, "one", "two");
         Heard(114, "own");
-        var alone = Listen(new SignsOfLife(seen, start), 115);
+        var alone = Listen(new HeartbeatLog(seen, start), 115);
         Heard(140, "own");
         Assert.That(Judge(alone, 144.9), Is.EqualTo((2, 0)), "they get no new tasks");
         Assert.That(Judge(alone, 145), Is.EqualTo((0, 2)), "they are lost after all");
@@ -236,7 +236,7 @@ public sealed class NodeLivenessTests
     [Test]
     public void A_manager_that_has_heard_nobody_yet_judges_nobody_for_a_while()
     {
-        var signs = Listen(new SignsOfLife(seen, start), 29);
+        var signs = Listen(new HeartbeatLog(seen, start), 29);
         Assert.That(Judge(signs, 29).Lost, Is.Zero);
         Assert.That(Judge(Listen(signs, 30), 58.9).Lost, Is.Zero);
         Assert.That(Judge(Listen(signs, 59), 59).Lost, Is.EqualTo(1), "it has waited long enough");
@@ -248,13 +248,13 @@ public sealed class NodeLivenessTests
         AddOthers("two", "three", "own");
         Heard(100, "one", "two");
         Heard(114, "own", "three");
-        Assert.That(Judge(Listen(new SignsOfLife(seen, start), 115), 115), Is.EqualTo((0, 2)));
+        Assert.That(Judge(Listen(new HeartbeatLog(seen, start), 115), 115), Is.EqualTo((0, 2)));
         Heard(100, "three");
         seen["three"] = seen["three"] with { HasHungUp = true };
-        Assert.That(Judge(Listen(new SignsOfLife(seen, start), 115), 115).Lost, Is.EqualTo(3), "it reaches the one that has said farewell");
+        Assert.That(Judge(Listen(new HeartbeatLog(seen, start), 115), 115).Lost, Is.EqualTo(3), "it reaches the one that has said farewell");
     }
 
-    private SignsOfLife Listen(SignsOfLife signs, double seconds) =>
+    private HeartbeatLog Listen(HeartbeatLog signs, double seconds) =>
         NodeLiveness.Listen(plane.State, signs, start.AddSeconds(seconds));
 
     private void AddOthers(params string[] names)
@@ -266,7 +266,7 @@ public sealed class NodeLivenessTests
     private void Heard(double seconds, params string[] names)
     {
         foreach (var name in names)
-            seen[name] = new LastSign(start.AddSeconds(seconds));
+            seen[name] = new LastBeat(start.AddSeconds(seconds));
     }
 
     private void AddTask(string name, bool exclusive, double grace)
@@ -287,7 +287,7 @@ public sealed class NodeLivenessTests
     }
 
     private void Heard(double seconds, bool hasHungUp = false) =>
-        seen["one"] = new LastSign(start.AddSeconds(seconds), hasHungUp);
+        seen["one"] = new LastBeat(start.AddSeconds(seconds), hasHungUp);
 
     private void Label(params (string Key, string Value)[] labels) => plane.Apply(Change.Update(plane.State.Cluster! with
     {
@@ -295,12 +295,12 @@ public sealed class NodeLivenessTests
     }));
 
     /// <returns>how many are suspect, and how many are lost</returns>
-    private (int Suspects, int Lost) Judge(SignsOfLife signs, double seconds)
+    private (int Suspects, int Lost) Judge(HeartbeatLog signs, double seconds)
     {
         var verdict = NodeLiveness.Judge(plane.State, signs, start.AddSeconds(seconds));
         return (verdict.Suspects.Length, verdict.Lost.Length);
     }
 
     private LivenessVerdict Judge(double seconds) =>
-        NodeLiveness.Judge(plane.State, new SignsOfLife(seen, start), start.AddSeconds(seconds));
+        NodeLiveness.Judge(plane.State, new HeartbeatLog(seen, start), start.AddSeconds(seconds));
 }

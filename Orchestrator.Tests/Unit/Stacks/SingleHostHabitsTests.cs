@@ -1,4 +1,6 @@
 using System.Text;
+using Orchestrator.Client.Stacks;
+using Orchestrator.Tests.Unit.Volumes;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 

@@ -69,7 +69,7 @@ public sealed class StackStepsTests
         var labelled = File("shop_page", "shop", "hello");
         labelled.Spec.Labels = new Dictionary<string, string>(labelled.Spec.Labels!) { ["team"] = "a" };
         var steps = StackSteps.Between(
-            Plan, Deployed with { OtherSecrets = ImmutableHashSet.Create("shop_token"), Configs = [labelled] }, prunes: false);
+            Plan, Deployed with { ChangedSecrets = ImmutableHashSet.Create("shop_token"), Configs = [labelled] }, prunes: false);
         Assert.That(steps.Secrets.Single().Kind, Is.EqualTo(FileStepKind.Replace));
         Assert.That(steps.Configs[0].Kind, Is.EqualTo(FileStepKind.Label));
         steps = StackSteps.Between(Plan, Deployed with { Configs = [File("shop_page", "other", "hello")] }, prunes: false);
@@ -117,7 +117,7 @@ public sealed class StackStepsTests
         var conflicts = ConflictsWith(Deployed with
         {
             Secrets = [File("shop_token", "other", null)],
-            OtherSecrets = ImmutableHashSet.Create("shop_token"),
+            ChangedSecrets = ImmutableHashSet.Create("shop_token"),
             Configs = [File("shop_page", "other", "hallo"), File("shared", "other", "x")],
         });
         Assert.That(conflicts.Select(problem => problem.ToString().Split(':')[1] + problem.Text.Split(':')[0]), Is.EqualTo(new[]

@@ -230,7 +230,7 @@ internal sealed class BoundPathTests
         foreach (var id in (string[])["a", "a", "b", "b", "c"])
         {
             reported.Add(string.Concat(NodeIdHistory.Record(directory, id)));
-            new DataPaths(directory).ForgetMembership();
+            new DataPaths(directory).DeleteMembership();
         }
         Directory.Delete(directory, recursive: true);
         Assert.That(reported, Is.EqualTo(["", "", "a", "a", "ba"]));

@@ -330,7 +330,7 @@ public sealed class WebUiServerTests
     {
         _host = await ApiHost.StartManagerAsync();
         _directory = Directory.CreateTempSubdirectory("swarmnet-page-");
-        _certificate = WebCertificate.OfOurOwn(
+        _certificate = WebCertificate.SelfSigned(
             Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
         var context = new HostContext(options with { SocketPath = HostPath("api.sock") }, TimeProvider.System, NullLoggerFactory.Instance);
         _socket = await ApiServer.StartAsync(context, _host.Context, new ApiSockets());

@@ -28,7 +28,7 @@ public sealed class WebUiUserTests
     {
         _host = await ApiHost.StartManagerAsync();
         _directory = Directory.CreateTempSubdirectory("swarmnet-page-");
-        _certificate = WebCertificate.OfOurOwn(
+        _certificate = WebCertificate.SelfSigned(
             Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
         var options = new DaemonOptions
         {

@@ -3,11 +3,9 @@ using System.CommandLine;
 namespace Orchestrator.Client.CommandLine;
 
 /// <summary>
-/// Reads the command line as docker's does (GNU style): <c>--flag value</c>, <c>--flag=value</c>, <c>-dq</c>,
-/// <c>-pVALUE</c>; a flag
-/// that wants a value takes the next word whatever it looks like; a switch takes none. The outcome is unambiguous for
-/// any parser:
-/// every flag by its full name with <c>=</c>, then <c>--</c>, then the arguments.
+/// Parses GNU-style flags as docker does: <c>--flag value</c>, <c>--flag=value</c>, <c>-dq</c>, <c>-pVALUE</c>.
+/// A flag that needs a value consumes the next word, even one with a leading dash. The output is unambiguous for any
+/// parser: every flag by its full name with <c>=</c>, then <c>--</c>, then the arguments.
 /// </summary>
 internal sealed class ArgumentNormalizer(Command command, string path, bool stopAtFirstArgument)
 {
@@ -71,7 +69,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
             : Take(option, ValueAfter(words, i, name), i + 1);
     }
 
-    /// <summary>One dash: letters of switches, the last of which may be a flag with its value.</summary>
+    /// <summary>Reads combined short flags. Only the last one may take a value.</summary>
     private int ReadShort(IReadOnlyList<string> words, int i)
     {
         var word = words[i];

@@ -7,14 +7,14 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>The browser of whoever sits before the screen.</summary>
+/// <summary>Opens a URL in the user's browser.</summary>
 internal static class Browser
 {
     /// <summary>
-    /// The address holds a secret, and every user of the host sees the arguments of programs: so the browser gets a
-    /// file that only its user can read, and that leads there.
+    /// The URL contains a secret, and process arguments are visible to all users of the host. The browser therefore
+    /// opens a private file that redirects to the URL.
     /// </summary>
-    /// <returns>false where there is no screen, or nothing that opens files</returns>
+    /// <returns>false without a display, or without a program that opens files</returns>
     public static bool Open(string address)
     {
         var folder = PrivateDirectory();
@@ -27,7 +27,7 @@ internal static class Browser
         try
         {
             SecretFile.Write(path, Encoding.UTF8.GetBytes(page));
-            // The browser may live longer than this command, and must not write to a terminal or a pipe of ours.
+            // The browser may outlive this command, and must not write to its terminal or pipes.
             using var shell = ChildProcess.Start(new ProcessStartInfo("/bin/sh",
             [
                 "-c", "command -v $1 >/dev/null && { $1 \"$0\" </dev/null >/dev/null 2>&1 & }", path,
@@ -42,13 +42,13 @@ internal static class Browser
         }
     }
 
-    /// <returns>null without a screen</returns>
+    /// <returns>null without a display</returns>
     private static string? PrivateDirectory()
     {
         if (OperatingSystem.IsMacOS())
             return Environment.GetEnvironmentVariable("TMPDIR");
-        var screen =
+        var display =
             Environment.GetEnvironmentVariable("DISPLAY") ?? Environment.GetEnvironmentVariable("WAYLAND_DISPLAY");
-        return string.IsNullOrEmpty(screen) ? null : Environment.GetEnvironmentVariable("XDG_RUNTIME_DIR");
+        return string.IsNullOrEmpty(display) ? null : Environment.GetEnvironmentVariable("XDG_RUNTIME_DIR");
     }
 }

@@ -3,7 +3,7 @@ using Orchestrator.Client.Commands;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>A command with what its help and its parsing need beyond flags.</summary>
+/// <summary>A command with additional metadata for help, parsing and completion.</summary>
 internal sealed class CliCommand : Command
 {
     public const string ArgumentsName = "ARGUMENTS";
@@ -34,7 +34,6 @@ internal sealed class CliCommand : Command
     /// <summary>Command lines that help shows first.</summary>
     public IReadOnlyList<string> Examples { get; init; } = [];
 
-    /// <summary>What can be set.</summary>
     public IEnumerable<Option> Flags
     {
         init
@@ -44,7 +43,7 @@ internal sealed class CliCommand : Command
         }
     }
 
-    /// <summary>How help names the arguments: <c>SERVICE [SERVICE...]</c>.</summary>
+    /// <summary>The argument syntax shown in help: <c>SERVICE [SERVICE...]</c>.</summary>
     public string Usage { get; init; } = "";
 
     public int MinArguments { get; init; }
@@ -57,16 +56,16 @@ internal sealed class CliCommand : Command
     /// <summary>With <see cref="StopsAtFirstArgument"/>: flags end at the second argument instead.</summary>
     public bool HasTargetBeforeCommand { get; init; }
 
-    /// <summary>The command passes signals on, so Ctrl-C and SIGTERM do not cancel it.</summary>
+    /// <summary>The command forwards signals, so Ctrl-C and SIGTERM do not cancel it.</summary>
     public bool ForwardsSignals { get; init; }
 
-    /// <summary>What the arguments name, for completion.</summary>
+    /// <summary>The kind of object that the arguments name, for completion.</summary>
     public ArgumentKind? Completes { get; init; }
 
     /// <summary>The fixed values of the argument, for completion.</summary>
     public IReadOnlyList<string> Choices { get; init; } = [];
 
-    /// <summary>The arguments are the names of one or more of these.</summary>
+    /// <summary>Declares that the arguments are one or more names of this kind of object.</summary>
     public ArgumentKind Names
     {
         init

@@ -13,23 +13,22 @@ namespace Orchestrator.Client.CommandLine;
 /// </summary>
 public sealed record CliContext
 {
-    /// <summary>Data.</summary>
+    /// <summary>Standard output, for data.</summary>
     public required TextWriter Out { get; init; }
 
-    /// <summary>Talk: progress, warnings, errors.</summary>
+    /// <summary>Standard error, for progress, warnings and errors.</summary>
     public required TextWriter Error { get; init; }
 
     public bool OutIsTerminal { get; init; }
 
     public bool ErrorIsTerminal { get; init; }
 
-    /// <summary>Columns and lines. Asked when needed: the runtime reads the terminal's whole description for
-    /// it.</summary>
+    /// <summary>In columns and lines. Lazy, because the runtime loads the whole terminfo entry for it.</summary>
     public Func<(int Width, int Height)> TerminalSize { get; init; } = () => (80, 24);
 
     public Func<string, string?> Variable { get; init; } = _ => null;
 
-    /// <summary>The present one.</summary>
+    /// <summary>The working directory.</summary>
     public string Folder { get; init; } = "/";
 
     public Func<string, byte[]> ReadFile { get; init; } = path =>
@@ -86,31 +85,30 @@ public sealed record CliContext
         throw new UnauthorizedAccessException(
             "this command has no access to the host's files; check that the directory exists");
 
-    /// <summary>Replaces a file that only its owner may read; its directory is made too.</summary>
+    /// <summary>Replaces a file that only its owner may read. Creates its directory if needed.</summary>
     public Action<string, byte[]> WriteSecretFile { get; init; } = (path, _) =>
         throw new UnauthorizedAccessException($"this command is not allowed to write files: {path}");
 
-    /// <summary>Asks a program that keeps credentials: its name, what to do, and its input.</summary>
+    /// <summary>Runs a credential helper. Takes its name, the action and the input.</summary>
     public Func<string, string, string, CancellationToken, Task<ProgramAnswer>> RunHelper { get; init; } =
         (name, _, _, _) =>
             throw new CliException(CommandLine.ExitCode.Failed, $"this command is not allowed to run programs: {name}");
 
-    /// <summary>Bytes that are piped in.</summary>
     public Func<Stream> OpenInput { get; init; } = () => Stream.Null;
 
-    /// <summary>For bytes instead of <see cref="Out"/>.</summary>
+    /// <summary>The binary counterpart of <see cref="Out"/>.</summary>
     public Func<Stream> OpenOutput { get; init; } = () => Stream.Null;
 
-    /// <summary>For bytes instead of <see cref="Error"/>.</summary>
+    /// <summary>The binary counterpart of <see cref="Error"/>.</summary>
     public Func<Stream> OpenErrorOutput { get; init; } = () => Stream.Null;
 
-    /// <summary>Asks for something that the terminal does not show; null without a terminal to ask at.</summary>
+    /// <summary>Prompts for input without echo. Returns null without a terminal.</summary>
     public Func<string, string?> AskSecret { get; init; } = _ => null;
 
-    /// <summary>Shows an address, which may hold a secret, in a browser; false where there is none.</summary>
+    /// <summary>Opens a URL, which may contain a secret, in a browser. Returns false without a browser.</summary>
     public Func<string, bool> OpenPage { get; init; } = _ => false;
 
-    /// <summary>What can be found out about this host without its daemon.</summary>
+    /// <summary>Runs the host checks that need no daemon.</summary>
     public Func<Task<IReadOnlyList<FindingDto>>> ExamineHost { get; init; } = () =>
         Task.FromResult<IReadOnlyList<FindingDto>>([]);
 
@@ -125,8 +123,7 @@ public sealed record CliContext
     /// <summary>Whether a command may use the process's descriptors, files, ports and signals directly.</summary>
     internal bool OwnsProcess { get; private init; }
 
-    /// <summary>Colour and redrawing are for people: a terminal without NO_COLOR (https://no-color.org) and not a dumb
-    /// one.</summary>
+    /// <summary>Requires a terminal that is not dumb, and NO_COLOR unset (https://no-color.org).</summary>
     public bool OutIsColoured => OutIsTerminal && ColourAllowed;
 
     public bool ErrorIsColoured => ErrorIsTerminal && ColourAllowed;
@@ -135,18 +132,17 @@ public sealed record CliContext
 
     public bool IsDumb => Variable("TERM") is "dumb";
 
-    /// <summary>The real process.</summary>
     public static CliContext OfProcess() => new CliContext
     {
         Out = Writer(Console.OpenStandardOutput()),
-        // Console.Error would look up the encoding of the locale first, which no reader of ours needs.
+        // Console.Error would look up the locale's encoding first, which is unnecessary here.
         Error = TextWriter.Synchronized(new StreamWriter(Console.OpenStandardError()) { AutoFlush = true }),
         OutIsTerminal = !Console.IsOutputRedirected,
         ErrorIsTerminal = !Console.IsErrorRedirected,
         TerminalSize = () => (Size(() => Console.WindowWidth, 80), Size(() => Console.WindowHeight, 24)),
         Variable = Environment.GetEnvironmentVariable,
         Folder = Environment.CurrentDirectory,
-        // The system would say that access is denied.
+        // For a directory, the runtime would report "access denied".
         ReadFile = path => Directory.Exists(path)
             ? throw new IOException($"{path} is a directory") : File.ReadAllBytes(path),
         WriteSecretFile = SecretFile.Write,
@@ -184,11 +180,11 @@ public sealed record CliContext
 
     private static StreamWriter Writer(Stream stream) => new(stream) { AutoFlush = false };
 
-    private static int Size(Func<int> ask, int fallback)
+    private static int Size(Func<int> query, int fallback)
     {
         try
         {
-            var size = ask();
+            var size = query();
             return size > 0 ? size : fallback;
         }
         catch (IOException)

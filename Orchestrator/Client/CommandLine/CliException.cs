@@ -1,10 +1,10 @@
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>The one way a command fails: what happened, where, and what to do about it.</summary>
+/// <summary>The error of any failed command: a message, its context and a suggested fix.</summary>
 /// <param name="exitCode">one of <see cref="CommandLine.ExitCode"/></param>
 /// <param name="what">one sentence without a full stop</param>
-/// <param name="where">the address, flag or object concerned; null when <paramref name="what"/> says it</param>
-/// <param name="fix">a command or a hint that leads on; null when there is none</param>
+/// <param name="where">the address, flag or object concerned; null if <paramref name="what"/> names it</param>
+/// <param name="fix">a suggested command or a hint; null if there is none</param>
 public sealed class CliException(int exitCode, string what, string? where = null, string? fix = null) : Exception(what)
 {
     public int ExitCode { get; } = exitCode;
@@ -13,13 +13,13 @@ public sealed class CliException(int exitCode, string what, string? where = null
 
     public string? Fix { get; } = fix;
 
-    /// <summary>What the daemon answered; null when it is not about an answer.</summary>
+    /// <summary>The HTTP status; null unless the error comes from a response of the daemon.</summary>
     public int? Status { get; init; }
 
     /// <summary>The API error code; null unless this is an error response of the daemon.</summary>
     public string? Code { get; init; }
 
-    /// <summary>The request failed in a way that a daemon restart or an election explains.</summary>
+    /// <summary>The failure may be caused by a daemon restart or a leader election.</summary>
     public bool IsTransient { get; init; }
 
     /// <summary>The names of the services involved in a port conflict or a dependency cycle.</summary>

@@ -11,7 +11,7 @@ internal enum CommandTopic
     Host,
 }
 
-/// <summary>A command by name; built only when it is asked for, which keeps every start short.</summary>
+/// <summary>A named command or group. Commands are built lazily to keep startup fast.</summary>
 /// <param name="Topic">only used for top-level commands</param>
 internal sealed record CommandEntry(string Name, string Summary, CommandTopic? Topic = null)
 {

@@ -1,12 +1,12 @@
 namespace Orchestrator.Client.CommandLine;
 
 /// <param name="Rest">words after the command</param>
-/// <param name="Depth">words that led here</param>
+/// <param name="Depth">the number of words in the command's path</param>
 /// <param name="Aliases">the other full paths of the command</param>
 internal sealed record FoundCommand(
     CommandEntry Entry, IReadOnlyList<string> Rest, int Depth, string Path, IReadOnlyList<string> Aliases);
 
-/// <summary>Follows the words down the catalog, and explains where they lead nowhere.</summary>
+/// <summary>Looks up a command in the catalog, and reports unknown commands.</summary>
 internal static class CommandFinder
 {
     public static FoundCommand Find(CommandEntry root, IReadOnlyList<string> words)
@@ -27,7 +27,7 @@ internal static class CommandFinder
     private static CommandEntry? Child(CommandEntry entry, string name) =>
         entry.Children.FirstOrDefault(child => child.Answers(name));
 
-    /// <summary>Help of a group, or of the whole; an unknown word is an error.</summary>
+    /// <summary>Prints a group's help or the top-level help. An unknown word is an error.</summary>
     public static int ShowGroup(FoundCommand found, CliContext context)
     {
         var hosts = found.Depth == 0 ? context.HostCommands.ToList() : [];

@@ -1,7 +1,6 @@
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>What the process tells the shell. Scripts may rely on these numbers; <c>swarmnet --help</c> prints the
-/// table.</summary>
+/// <summary>Scripts may rely on these numbers. <c>swarmnet --help</c> prints the table.</summary>
 public static class ExitCode
 {
     public const int Ok = 0;

@@ -3,17 +3,17 @@ using System.CommandLine;
 namespace Orchestrator.Client.CommandLine;
 
 /// <summary>
-/// Options as the commands declare them. Values stay text until the command reads them, so that every error can say
-/// which flag it is about and what it should look like.
+/// Creates command options. Values remain text until the command reads them, so that every error can name the flag
+/// and the expected format.
 /// </summary>
 internal static class Flag
 {
     /// <param name="name">with its dashes</param>
-    /// <param name="value">what stands for the value in help</param>
+    /// <param name="value">the value's placeholder in help</param>
     public static Option<string> Text(string name, string description, string value = "string", string? alias = null) =>
         FlagSections.CreateOption<string>(name, Aliases(alias), description, value);
 
-    /// <summary>May be given again.</summary>
+    /// <summary>A repeatable flag.</summary>
     public static Option<string[]> List(string name, string description, string value = "list", string? alias = null) =>
         FlagSections.CreateOption<string[]>(name, Aliases(alias), description, value);
 

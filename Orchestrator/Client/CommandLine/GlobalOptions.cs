@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>The flags that belong to no command.</summary>
 internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 {
     public const string NamespaceVariable = "SWARMNET_NAMESPACE";
@@ -12,7 +11,7 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 
     public string? Host { get; init; }
 
-    /// <summary>One name, or several with commas between them.</summary>
+    /// <summary>One name, or a comma-separated list.</summary>
     public string? Context { get; init; }
 
     /// <summary>The command also runs in other contexts.</summary>

@@ -5,7 +5,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Help texts: examples first, then what there is.</summary>
+/// <summary>Prints help: examples first, then usage, commands and options.</summary>
 internal static class HelpWriter
 {
     private const int Indent = 2;
@@ -68,7 +68,7 @@ internal static class HelpWriter
         .OrderBy(child => group.Depth == 0 ? child.Topic : null)
         .GroupBy(child => group.Depth == 0 && child.Topic is { } topic ? $"{topic} commands" : "Commands");
 
-    /// <summary>Options that stand before the command.</summary>
+    /// <summary>Options that precede the command.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Globals =>
     [
         new("-H, --host address", "Daemon to connect to: unix:///path.sock, tcp://host:port or ssh://user@host\n"
@@ -105,7 +105,7 @@ internal static class HelpWriter
             output.WriteLine($"  {example}");
     }
 
-    /// <summary>Its names with that of the value, and what it says.</summary>
+    /// <summary>Returns the option's names with the value placeholder, and its description.</summary>
     public static KeyValuePair<string, string> Describe(Option option)
     {
         var alias = option.Aliases.FirstOrDefault(name => name.Length == 2);

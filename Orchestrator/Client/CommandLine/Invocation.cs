@@ -18,18 +18,17 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     public CliContext Context => field ??= context with { Error = WithHints(context.Error) };
 
-    /// <summary>Data stays as it is. Only reports for people get <see cref="Hints"/>.</summary>
+    /// <summary>Adds <see cref="Hints"/> to human-readable reports only. Data is written unchanged.</summary>
     public TextWriter Out => field ??= IsReport ? WithHints(context.Out) : context.Out;
 
     public TextWriter Error => Context.Error;
 
-    /// <summary>Chosen at the first use, so that a damaged context does not block the commands that repair it.
-    /// </summary>
+    /// <summary>Selected lazily, so that a damaged context does not block the commands that repair it.</summary>
     public ApiAddress Address => _address ??= new AddressSelection(globals, context).Select();
 
     public GlobalOptions Globals => globals;
 
-    /// <summary>For suggested commands. Errors, reports and all text on <see cref="Error"/> need no call.</summary>
+    /// <summary>Adds flags to suggested commands. Automatic for errors, reports and <see cref="Error"/>.</summary>
     public CommandHints Hints
     {
         get
@@ -94,7 +93,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     public IReadOnlyList<string> List(string flag) => parsed.GetValue<string[]>(flag) ?? [];
 
-    /// <summary>The key=value texts of a flag that may be given again; null when it was not given.</summary>
+    /// <summary>The key=value pairs of a repeatable flag; null when it was not given.</summary>
     public IReadOnlyDictionary<string, string>? Map(string flag)
     {
         IReadOnlyDictionary<string, string>? map = null;
@@ -116,7 +115,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
             ? number
             : throw new FormatException($"\"{text}\" is not a non-negative integer");
 
-    /// <summary>One of a few words; null when it was not given.</summary>
+    /// <summary>The flag's value, which must be an allowed one; null when it was not given.</summary>
     public string? Choice(string flag, params string[] allowed)
     {
         if (Text(flag) is not { } text || allowed.Contains(text, StringComparer.Ordinal))
@@ -125,12 +124,11 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         throw CliException.Usage($"{flag} {text}: use one of {string.Join(", ", allowed)}", InCommand, hint);
     }
 
-    /// <summary>What --filter asks for.</summary>
     /// <param name="allowed">keys this list understands; empty = leave that to the server</param>
     public IReadOnlyList<KeyValuePair<string, string>> Filters(params string[] allowed) =>
         ParseEach("--filter", text => FilterSyntax.Parse(text, allowed));
 
-    /// <summary>Runs a parser and says which flag its complaint is about.</summary>
+    /// <summary>Runs a parser and turns a format error into a usage error that names the flag.</summary>
     public T Read<T>(string flag, string text, Func<string, T> parse)
     {
         try

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Every command on one page for man(1), made of the texts of their help.</summary>
+/// <summary>Generates one man page from the help of all commands.</summary>
 internal static class ManualPage
 {
     /// <param name="hosts">commands of the host itself</param>
@@ -70,8 +70,8 @@ internal static class ManualPage
             CultureInfo.InvariantCulture, $".TP\n\\fB{Text(name)}\\fR\n{Text(text.Replace('\n', ' '))}"));
 
     /// <summary>
-    /// Shown as it is: no request, no escape, and no sign that man makes a typographic one of, which a shell would not
-    /// know in a copied command.
+    /// Escapes roff requests and backslashes. Also escapes the characters that man would render typographically,
+    /// which would break a command that is copied into a shell.
     /// </summary>
     private static string Text(string text)
     {

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Orchestrator.Client.CommandLine;
 
-/// <summary>Reads a line from the terminal that the terminal does not show.</summary>
+/// <summary>Reads a line from the terminal without echo.</summary>
 internal static class SecretPrompt
 {
-    /// <returns>null when there is no terminal, or the user gave up</returns>
+    /// <returns>null without a terminal, or if the user cancels</returns>
     public static string? Ask(string prompt)
     {
         if (Console.IsInputRedirected || Console.IsErrorRedirected)

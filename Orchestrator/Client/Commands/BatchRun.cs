@@ -1,17 +1,16 @@
 namespace Orchestrator.Client.Commands;
 
-/// <summary>The same act on several names: each is tried, each failure is told, the first one gives the exit
-/// code.</summary>
+/// <summary>Runs an action for each argument and reports every failure. The first failure sets the exit code.</summary>
 internal static class BatchRun
 {
-    public static async Task<int> EachAsync(Invocation run, Func<string, Task> act)
+    public static async Task<int> EachAsync(Invocation run, Func<string, Task> action)
     {
         var exitCode = ExitCode.Ok;
         foreach (var name in run.Arguments)
         {
             try
             {
-                await act(name);
+                await action(name);
             }
             catch (CliException e) when (e.ExitCode is not ExitCode.Unreachable)
             {

@@ -32,14 +32,14 @@ using Orchestrator.Client.Commands.WebUi;
 
 namespace Orchestrator.Client.Commands;
 
-/// <summary>All commands over the API, by name. Naming one builds nothing.</summary>
+/// <summary>The tree of all client commands. Commands are built lazily.</summary>
 internal static class Catalog
 {
     public static CommandEntry Root { get; } = new("swarmnet", "Turns Linux hosts into a container cluster.")
     {
         Children =
         [
-            .. OfHost,
+            .. SwarmEntries,
             new("node", "Manage the nodes of the cluster", CommandTopic.Cluster)
             {
                 Children =
@@ -198,8 +198,8 @@ internal static class Catalog
                     new("rm", "Remove stacks") { Aliases = ["remove", "down"], Build = StackRemove.Build },
                 ],
             },
-            OfFiles(TaskFileClient.Secret),
-            OfFiles(TaskFileClient.Config),
+            TaskFileGroup(TaskFileClient.Secret),
+            TaskFileGroup(TaskFileClient.Config),
             new("webhook", "Manage webhooks that receive cluster events", CommandTopic.Resource)
             {
                 Aliases = ["hook"],
@@ -217,7 +217,7 @@ internal static class Catalog
             {
                 Children =
                 [
-                    .. OfHost,
+                    .. SwarmEntries,
                 ],
             },
             new("explain", "Explain scheduling decisions", CommandTopic.Observability)
@@ -276,7 +276,7 @@ internal static class Catalog
         ],
     };
 
-    private static CommandEntry OfFiles(ArgumentKind kind) =>
+    private static CommandEntry TaskFileGroup(ArgumentKind kind) =>
         new(kind.Word, $"Manage {kind.Word}s", CommandTopic.Resource)
     {
         Children =
@@ -303,9 +303,8 @@ internal static class Catalog
         Examples = ["swarmnet manual | man -l -"],
     };
 
-    /// <summary>A host's way into a cluster and out of it: <c>swarmnet init</c>, as docker has it <c>swarm init</c>.
-    /// </summary>
-    private static CommandEntry[] OfHost =>
+    /// <summary>Available both at the top level (<c>init</c>) and, as in docker, under <c>swarm</c>.</summary>
+    private static CommandEntry[] SwarmEntries =>
     [
         new("init", "Create a cluster on this host", CommandTopic.Cluster) { Build = ClusterInit.Build },
         new("join", "Join this host to a cluster", CommandTopic.Cluster) { Build = ClusterJoinCommand.Build },

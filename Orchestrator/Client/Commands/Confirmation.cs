@@ -1,9 +1,9 @@
 namespace Orchestrator.Client.Commands;
 
-/// <summary>Asks before something goes that was not named.</summary>
+/// <summary>Prompts before removing objects that the user did not name explicitly.</summary>
 internal static class Confirmation
 {
-    /// <exception cref="CliException">the answer is not yes; no answer is none</exception>
+    /// <exception cref="CliException">the answer is not yes, or the input has ended</exception>
     public static async Task AskAsync(Invocation run, string question, CancellationToken ct)
     {
         if (run.Globals.IsOneOfSeveral)

@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands;
 
-/// <summary>What every inspect does: show those that are there, complain about those that are not.</summary>
+/// <summary>Shared by the inspect commands: prints the objects found, and an error for each missing one.</summary>
 internal static class InspectRun
 {
     /// <param name="template">an example for <c>--format</c></param>

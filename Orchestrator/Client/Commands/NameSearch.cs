@@ -4,7 +4,7 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands;
 
-/// <summary>Finds objects by name; a name that does not exist brings the nearest ones that do.</summary>
+/// <summary>Finds objects by name, and suggests similar names for an unknown one.</summary>
 internal static class NameSearch
 {
     public const string Self = "self";
@@ -13,20 +13,20 @@ internal static class NameSearch
         WithHintAsync(run, ServiceClient.Kind, name, run.Api.GetServiceAsync, ct);
 
     public static async Task<NodeDto> NodeAsync(Invocation run, string name, CancellationToken ct) =>
-        await WithHintAsync(run, NodeClient.Kind, await OwnNameAsync(run, name, ct), run.Api.GetNodeAsync, ct);
+        await WithHintAsync(run, NodeClient.Kind, await ResolveSelfAsync(run, name, ct), run.Api.GetNodeAsync, ct);
 
-    /// <summary>This host's part in the cluster.</summary>
-    public static async Task<SwarmInfoDto> OwnPartAsync(Invocation run, CancellationToken ct) =>
+    /// <summary>Returns this host's cluster membership.</summary>
+    public static async Task<SwarmInfoDto> SwarmInfoAsync(Invocation run, CancellationToken ct) =>
         (await run.Api.GetInfoAsync(ct)).Swarm;
 
     public static string NameOf(NodeDto node) =>
         !string.IsNullOrEmpty(node.Spec.Name) ? node.Spec.Name : node.Description.Hostname ?? node.Id;
 
-    public static async Task<string> OwnNameAsync(Invocation run, string name, CancellationToken ct)
+    public static async Task<string> ResolveSelfAsync(Invocation run, string name, CancellationToken ct)
     {
         if (name != Self)
             return name;
-        var id = (await OwnPartAsync(run, ct)).NodeId;
+        var id = (await SwarmInfoAsync(run, ct)).NodeId;
         return id.Length > 0
             ? id
             : throw new CliException(

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Orchestrator.Client.Commands;
 
-/// <summary>Names as people sort them: <c>node2</c> before <c>node10</c>.</summary>
+/// <summary>Natural sort order: <c>node2</c> before <c>node10</c>.</summary>
 internal sealed class NaturalOrder : IComparer<string?>
 {
     public static NaturalOrder Instance { get; } = new();

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands;
 
-/// <summary>Names and values in two columns, indented by depth. What is empty is left out.</summary>
+/// <summary>Writes names and values in two columns, indented by depth. Empty values are omitted.</summary>
 internal sealed class PrettyText(TextWriter output)
 {
     private const int Column = 24;

@@ -18,8 +18,8 @@ internal static class ShownWords
         string.Join(',', labels?.Select(label => $"{label.Key}={label.Value}") ?? []);
 
     /// <summary>
-    /// Which of its service's tasks it is, from 1; null when its node says that. Docker's own number of a job's task is
-    /// one less.
+    /// The task's slot, starting at 1; null if the task is identified by its node. For a job's task, Docker's own
+    /// slot number is one less.
     /// </summary>
     public static string? Slot(TaskDto task) => task.Labels?.GetValueOrDefault(LabelNames.Slot)
         ?? (task.Slot > 0 ? task.Slot.ToString(CultureInfo.InvariantCulture) : null);

@@ -4,27 +4,26 @@ internal enum VerdictKind
 {
     Waiting,
 
-    /// <summary>All is there; watched for a moment whether it stays.</summary>
+    /// <summary>The service has settled, and is watched briefly to confirm that it is stable.</summary>
     Verifying,
     Converged,
     Paused,
     RolledBack,
 
-    /// <summary>Tasks have failed, and none follows them: it stays as it is.</summary>
+    /// <summary>Tasks have failed and will not be replaced. This state is final.</summary>
     Ended,
 }
 
-/// <param name="Message">the cluster's words about it; "" when there are none</param>
+/// <param name="Message">the explanation; "" if there is none</param>
 internal sealed record Verdict(VerdictKind Kind, string Message = "");
 
 /// <summary>
-/// Decides when a service has come to rest: what runs must go on for a moment, since it may fail right after its start.
+/// Decides when a service has converged. Running tasks must stay up briefly, since they may fail right after starting.
 /// </summary>
-/// <param name="isRollback">the user asked for the rollback, so that its completion is success</param>
+/// <param name="isRollback">the user requested the rollback, so its completion counts as success</param>
 internal sealed class ConvergenceTracker(bool isRollback)
 {
-    /// <summary>Shorter than the 5 s of docker: a crash right after the start shows within it, and people wait for
-    /// it.</summary>
+    /// <summary>Shorter than docker's 5 s, since the user waits for it. Enough to catch a startup crash.</summary>
     public static readonly TimeSpan StableTime = TimeSpan.FromSeconds(1.5);
 
     private DateTimeOffset? _settledSince;
@@ -56,7 +55,7 @@ internal sealed class ConvergenceTracker(bool isRollback)
         };
     }
 
-    /// <summary>The managers say when a run has ended, and how.</summary>
+    /// <summary>For a job, the managers report the outcome of the run.</summary>
     private static Verdict OfJob(Observation service) => service.Outcome switch
     {
         "open" => new Verdict(VerdictKind.Waiting),

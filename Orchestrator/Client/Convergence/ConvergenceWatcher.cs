@@ -2,8 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>Follows a service until it has converged, has failed, the time is over, or the user has seen
-/// enough.</summary>
+/// <summary>Watches a service until it converges or fails, the timeout expires, or the user interrupts.</summary>
 internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printer)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(200);
@@ -16,8 +15,8 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
     public Observation? LastSeen { get; private set; }
 
     /// <param name="service">id or name</param>
-    /// <param name="timeout">null = as long as it takes</param>
-    /// <exception cref="CliException">paused, rolled back, failed for good, or not converged in time</exception>
+    /// <param name="timeout">null waits indefinitely</param>
+    /// <exception cref="CliException">paused, rolled back, failed permanently, or timed out</exception>
     public async Task<int> WatchAsync(string service, bool isRollback, TimeSpan? timeout, CancellationToken ct)
     {
         var reader = new ServiceObserver(run, printer);
@@ -81,7 +80,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
             $"The operation continues in the background. See: swarmnet service ps {name}");
     }
 
-    /// <summary>What is in the way, each reason once.</summary>
+    /// <summary>Up to three distinct reasons why slots have not converged.</summary>
     public static string? Reasons(ServiceProgress progress)
     {
         var reasons = progress.Slots.Where(slot => slot.Reason.Length > 0)

@@ -11,17 +11,17 @@ internal enum ServiceKind
 /// <summary>One task that runs the current specification, or ran it.</summary>
 internal sealed record ObservedTask(int Slot, string NodeId, string State, string DesiredState)
 {
-    /// <summary>Why it does not run; "" when nothing is wrong.</summary>
+    /// <summary>Why the task is not running; "" if there is no error.</summary>
     public string Reason { get; init; } = "";
 
     public DateTimeOffset CreatedAt { get; init; }
 }
 
-/// <summary>A service at one moment.</summary>
+/// <summary>A snapshot of a service.</summary>
 /// <param name="Wanted">tasks that should run, or should complete for a job; not used for global ones</param>
 internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
 {
-    /// <summary>As the API calls it; "" when there is no update.</summary>
+    /// <summary>The API's value; "" if there is no update.</summary>
     public string UpdateState { get; init; } = "";
 
     public string UpdateMessage { get; init; } = "";
@@ -29,20 +29,20 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
     /// <inheritdoc cref="UpdateStatusDto.Code"/>
     public string? UpdateCode { get; init; }
 
-    /// <summary>The update waits because that was asked for: its first tasks do well.</summary>
+    /// <summary>The update is paused at its canary stage, not by a failure.</summary>
     public bool IsCanary { get; init; }
 
-    /// <summary>Of a job's last run, as the API calls it; "" when there is none, or where nobody says it.</summary>
+    /// <summary>The API's outcome of a job's last run; "" if there is no run or none is reported.</summary>
     public string Outcome { get; init; } = "";
 
     public string OutcomeMessage { get; init; } = "";
 
-    /// <summary>When a job runs for the first time; null when it has, or none is to come.</summary>
+    /// <summary>The time of a job's first run; null if the job has already run or is not scheduled.</summary>
     public DateTimeOffset? FirstDue { get; init; }
 
     public IReadOnlyList<ObservedTask> Tasks { get; init; } = [];
 
-    /// <summary>Tasks of earlier specifications that still have to be replaced, or to go altogether.</summary>
+    /// <summary>Tasks of earlier specs that have yet to be replaced or removed.</summary>
     public IReadOnlyList<ObservedTask> Former { get; init; } = [];
 
     /// <summary>Names of the nodes that are not down, by id.</summary>

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>From what is to how far it is. Pure.</summary>
+/// <summary>Computes a service's progress from an observation. Pure.</summary>
 internal static class ProgressEvaluator
 {
     private static readonly string[] Order =
@@ -14,7 +14,7 @@ internal static class ProgressEvaluator
     private static readonly int Running = Rank("running");
     private static readonly int Complete = Rank("complete");
 
-    /// <summary>Place in the life of a task; −1 for states that no longer count.</summary>
+    /// <summary>The state's position in the task lifecycle; −1 for states that no longer count.</summary>
     public static int Rank(string state) => Array.IndexOf(Order, state);
 
     public static ServiceProgress Evaluate(Observation service)
@@ -26,7 +26,7 @@ internal static class ProgressEvaluator
             .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && Counts(service, task))
             .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
             .OrderBy(group => group.Key, StringComparer.Ordinal)
-            .Select(NewestWishFirst)
+            .Select(DesiredTaskFirst)
             .ToLookup(tasks => service.IsJob || IsWanted(tasks[0])
                 || (IsOver(service, tasks[0]) && !replaced.Contains(tasks[0].Slot)));
         var current = slots[true].ToList();
@@ -39,8 +39,8 @@ internal static class ProgressEvaluator
         return new ServiceProgress(shown, done, total)
         {
             Failed = current.Count(tasks => IsOver(service, tasks[0]) && !IsDone(service, tasks)),
-            Leaving = service.Tasks.Count(task => !IsWanted(task) && IsThere(service, task))
-                + service.Former.Count(task => IsThere(service, task)),
+            Leaving = service.Tasks.Count(task => !IsWanted(task) && IsActive(service, task))
+                + service.Former.Count(task => IsActive(service, task)),
         };
     }
 
@@ -53,15 +53,15 @@ internal static class ProgressEvaluator
         var extra = service.Wanted > 0 && service.Tasks.Count(IsWanted) >= service.Wanted ? 1 : 0;
         return slots >= service.Wanted
             && tasks.Where(IsWanted).DistinctBy(task => task.Slot).Count() <= service.Wanted + extra
-            && tasks.TrueForAll(task => IsWanted(task) ? Rank(task.State) >= Running : !IsThere(service, task));
+            && tasks.TrueForAll(task => IsWanted(task) ? Rank(task.State) >= Running : !IsActive(service, task));
     }
 
-    /// <summary>What a lost node runs is replaced; what has ended there stays so.</summary>
+    /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>
     private static bool Counts(Observation service, ObservedTask task) =>
         task.NodeId.Length == 0 || service.Nodes.ContainsKey(task.NodeId)
         || (!service.IsGlobal && Rank(task.State) > Running);
 
-    private static List<ObservedTask> NewestWishFirst(IEnumerable<ObservedTask> slot) =>
+    private static List<ObservedTask> DesiredTaskFirst(IEnumerable<ObservedTask> slot) =>
     [
         .. slot.OrderBy(task => Rank(task.DesiredState)).ThenBy(task => IsWanted(task) ? Rank(task.State) : 0)
             .ThenByDescending(task => task.CreatedAt),
@@ -70,12 +70,12 @@ internal static class ProgressEvaluator
     private static bool IsWanted(ObservedTask task) =>
         Rank(task.DesiredState) is var rank && rank >= 0 && rank <= Complete;
 
-    private static bool IsThere(Observation service, ObservedTask task) =>
+    private static bool IsActive(Observation service, ObservedTask task) =>
         service.Nodes.ContainsKey(task.NodeId) && Rank(task.State) is var rank && rank >= 0 && rank <= Running;
 
     /// <summary>
-    /// The last task of its slot has ended, and nothing is to follow. An earlier specification may have left such a
-    /// task behind when the service goes back to it: then another one still has the slot.
+    /// The slot's last task has ended and gets no replacement. After a rollback, such a task may be a leftover of the
+    /// restored spec. The slot has then not ended if a task of another spec still occupies it.
     /// </summary>
     private static bool IsOver(Observation service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
@@ -85,7 +85,7 @@ internal static class ProgressEvaluator
         ? tasks.Any(task => task.State == "complete")
         : tasks[0].State == "running" || (tasks[0].State == "complete" && IsOver(service, tasks[0]));
 
-    /// <summary>Slots without a task that should run, with what ended the last ones.</summary>
+    /// <summary>Adds the slots that have no desired task, with the reasons why their last tasks ended.</summary>
     private static void AddMissing(List<SlotProgress> shown, List<string> reasons, int total)
     {
         for (var (i, used) = (shown.Count, 0); i < total; i++, used++)

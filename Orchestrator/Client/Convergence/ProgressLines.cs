@@ -1,14 +1,14 @@
 namespace Orchestrator.Client.Convergence;
 
-/// <param name="Bars">a bar for each slot that has nothing to explain</param>
-/// <param name="MaxSlots">more slots than this are summed up</param>
-/// <param name="Width">longer lines are cut; 0 = never</param>
+/// <param name="Bars">show a progress bar for each slot without an error</param>
+/// <param name="MaxSlots">with more slots than this, only a summary is shown</param>
+/// <param name="Width">longer lines are truncated; 0 means no limit</param>
 internal sealed record LineStyle(bool Bars, bool Colour, int MaxSlots, int Width)
 {
     public static LineStyle Plain { get; } = new(false, false, 20, 0);
 }
 
-/// <summary>How far a service is, as lines of text. Pure.</summary>
+/// <summary>Renders a service's progress as lines of text. Pure.</summary>
 internal static class ProgressLines
 {
     private const int BarWidth = 40;

@@ -6,13 +6,13 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>Asks the daemon how a service is.</summary>
+/// <summary>Reads the state of services and their tasks from the daemon.</summary>
 internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
 {
     private const int PollsBetweenNodeLists = 5;
 
-    /// <summary>All but the history, which may be long.</summary>
-    private static readonly KeyValuePair<string, string>[] StillThere =
+    /// <summary>Excludes the task history, which may be long.</summary>
+    private static readonly KeyValuePair<string, string>[] ActiveFilters =
         [new("desired-state", "ready"), new("desired-state", "running"), new("desired-state", "remove")];
 
     private IReadOnlyList<NodeDto> _nodes = [];
@@ -25,7 +25,7 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
         return Observe(service, tasks.Current, tasks.Former);
     }
 
-    /// <param name="label">a filter of labels that all of them have</param>
+    /// <param name="label">a label filter that selects the services and their tasks</param>
     public async Task<IReadOnlyList<Observation>> ReadAllAsync(
         KeyValuePair<string, string> label, CancellationToken ct)
     {
@@ -38,8 +38,8 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
 
     private async Task<ReadTasks> ReadTasksAsync(KeyValuePair<string, string> filter, CancellationToken ct)
     {
-        // First those that are replaced: in the other order one could be gone, and its successor not be seen yet.
-        var former = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. StillThere], ct);
+        // Read the outdated tasks first. In the other order, both a task and its replacement could be missed.
+        var former = await run.Api.ListTasksAsync([filter, new("_up-to-date", "false"), .. ActiveFilters], ct);
         var current = await run.Api.ListTasksAsync([filter, new("_up-to-date", "true")], ct);
         ShowWarnings(current);
         if (_polls % PollsBetweenNodeLists == 0)
@@ -98,6 +98,6 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
             CreatedAt = task.CreatedAt,
         };
 
-    /// <param name="Former">of earlier specifications</param>
+    /// <param name="Former">tasks of earlier specs</param>
     private readonly record struct ReadTasks(IReadOnlyList<TaskDto> Current, IReadOnlyList<TaskDto> Former);
 }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>A service of a stack at one moment, and what that means.</summary>
+/// <summary>A snapshot of a stack's service, with its progress and verdict.</summary>
 internal sealed record ObservedService(Observation Seen, ServiceProgress Progress, Verdict Verdict)
 {
     public bool IsConverged => Verdict.Kind == VerdictKind.Converged;
@@ -8,20 +8,20 @@ internal sealed record ObservedService(Observation Seen, ServiceProgress Progres
     public bool IsOver => Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack or VerdictKind.Ended;
 }
 
-/// <summary>How far the services of a stack are, as lines of text. Pure.</summary>
+/// <summary>Renders a stack's progress as lines of text. Pure.</summary>
 internal static class StackLines
 {
-    private const int MostStuck = 3;
+    private const int MaxStuck = 3;
 
     public static IReadOnlyList<string> Render(IReadOnlyList<ObservedService> stack, LineStyle style)
     {
-        // Where there is no room for all, those that are through are only counted.
-        var most = style.Bars ? style.MaxSlots : int.MaxValue;
-        var shown = stack.Count > most ? stack.Where(service => !service.IsConverged) : stack;
+        // If not all services fit, the converged ones are only counted.
+        var maxLines = style.Bars ? style.MaxSlots : int.MaxValue;
+        var shown = stack.Count > maxLines ? stack.Where(service => !service.IsConverged) : stack;
         var done = stack.Count(service => service.IsConverged);
         return
         [
-            .. shown.SelectMany(service => Of(service, style)).Take(most)
+            .. shown.SelectMany(service => Of(service, style)).Take(maxLines)
                 .Append($"overall progress: {done} out of {stack.Count} services")
                 .Select(line => ProgressLines.Cut(line, style)),
         ];
@@ -41,7 +41,7 @@ internal static class StackLines
                 _ when seen.IsHeld || seen.IsAnalyzed => $", {seen.UpdateMessage}",
                 _ => "",
             });
-        foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MostStuck))
+        foreach (var slot in progress.Slots.Where(slot => slot.Reason.Length > 0).Take(MaxStuck))
             yield return $"{seen.Name} {ProgressLines.Line(slot, 0, style)}";
     }
 }

@@ -4,11 +4,8 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>
-/// Follows the services of a stack until all have converged, one has failed, the time is over, or the user has seen
-/// enough.
-/// </summary>
-/// <param name="label">a filter of labels that all its services have</param>
+/// <summary>Watches a stack until it converges or fails, the timeout expires, or the user interrupts.</summary>
+/// <param name="label">a label filter that selects the stack's services</param>
 internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<string, string> label)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
@@ -25,10 +22,10 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     /// <summary>A failure suggests <c>stack rollback</c>, because other services may have changed too.</summary>
     public bool IsDeployment { get; init; }
 
-    /// <param name="services">names of those that are waited for</param>
-    /// <param name="unchanged">those that were not updated, so that a completed rollback is an earlier one</param>
-    /// <param name="timeout">null = as long as it takes</param>
-    /// <exception cref="CliException">paused, rolled back, failed for good, or not converged in time</exception>
+    /// <param name="services">names of the services to wait for</param>
+    /// <param name="unchanged">services that were not updated, so that a completed rollback is an earlier one</param>
+    /// <param name="timeout">null waits indefinitely</param>
+    /// <exception cref="CliException">paused, rolled back, failed permanently, or timed out</exception>
     public async Task<int> WatchAsync(
         IEnumerable<string> services, IReadOnlySet<string> unchanged, ProgressPrinter? printer, TimeSpan? timeout,
         CancellationToken ct)
@@ -105,7 +102,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         return new ObservedService(seen, progress, verdict);
     }
 
-    /// <summary>The others go on, and may wait for this one for ever.</summary>
+    /// <summary>A failed service ends the wait: the others continue, but may wait for it forever.</summary>
     private CliException Failed()
     {
         CliException[] failed =

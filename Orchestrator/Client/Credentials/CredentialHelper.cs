@@ -4,25 +4,25 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.Client.Credentials;
 
 /// <summary>
-/// Docker's programs that keep credentials, <c>docker-credential-NAME get|store|erase</c>: the question goes to their
-/// input, so that no list of processes shows it.
+/// Runs a Docker credential helper, <c>docker-credential-NAME get|store|erase</c>. The request is written to stdin,
+/// so that it does not appear in process lists.
 /// </summary>
 internal static class CredentialHelper
 {
-    /// <summary>It may have to ask its user to open the store.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    /// <summary>The helper may prompt the user to unlock its store.</summary>
+    private static readonly TimeSpan HelperTimeout = TimeSpan.FromMinutes(1);
 
-    /// <returns>a secret when it succeeded, else why it did not</returns>
-    /// <exception cref="CliException">there is no such program, or it does not end</exception>
+    /// <returns>the helper's output: a secret on success, otherwise the error</returns>
+    /// <exception cref="CliException">the helper cannot be started, or times out</exception>
     public static async Task<ProgramAnswer> RunAsync(
         string name, string action, string input, TimeProvider clock, CancellationToken ct)
     {
         var program = $"docker-credential-{name}";
         using var process = Start(program, action);
-        var answer = await process.CaptureAsync(input, Patience, clock, ct)
+        var result = await process.CaptureAsync(input, HelperTimeout, clock, ct)
             ?? throw new CliException(
-                ExitCode.Failed, $"{program} {action} did not finish within {Patience.TotalSeconds:0} seconds");
-        return answer with { Output = answer.Output.Trim() };
+                ExitCode.Failed, $"{program} {action} did not finish within {HelperTimeout.TotalSeconds:0} seconds");
+        return result with { Output = result.Output.Trim() };
     }
 
     private static ChildProcess Start(string program, string action)

@@ -6,27 +6,25 @@ using static Orchestrator.Core.Images.RegistryLogins;
 
 namespace Orchestrator.Client.Credentials;
 
-/// <summary>
-/// The credentials of this user, where docker's client keeps them: its file, or a program that it names.
-/// </summary>
+/// <summary>The user's registry credentials, kept as docker keeps them: in config.json or a helper.</summary>
 internal sealed class CredentialStore(CliContext context)
 {
-    /// <summary>The user whose password is a token.</summary>
+    /// <summary>The username that marks the secret as an identity token.</summary>
     private const string TokenUser = "<token>";
 
     private readonly DockerConfig _config = DockerConfig.Load(context);
 
-    /// <summary>The file that holds them in plain text; null: a program keeps those of this registry.</summary>
+    /// <summary>The file with the registry's plain-text credentials; null if a helper stores them.</summary>
     public string? FileOf(string registry) => _config.HelperOf(ServerOf(registry)) is null ? _config.Path : null;
 
-    /// <returns>null: there are none</returns>
+    /// <returns>null if no credentials are stored</returns>
     public async Task<RegistryCredentials?> FindAsync(string registry, CancellationToken ct)
     {
         var server = ServerOf(registry);
         if (_config.HelperOf(server) is not { } helper)
             return _config.Find(server);
         var answer = await context.RunHelper(helper, "get", server, ct);
-        // A store that has none says so in words of its own, and with the same code as any failure.
+        // Helpers report "not found" with their own wording, and with the same exit code as any failure.
         return answer.ExitCode == 0 ? Read(answer.Output, helper, server) : null;
     }
 
@@ -46,26 +44,26 @@ internal sealed class CredentialStore(CliContext context)
             ["Username"] = isToken ? TokenUser : credentials.User,
             ["Secret"] = isToken ? credentials.IdentityToken : credentials.Password,
         };
-        await AskAsync(helper, "store", JsonText.Compact(entry), ct);
+        await CallHelperAsync(helper, "store", JsonText.Compact(entry), ct);
         _config.Put(server, null);
         _config.Save();
     }
 
-    /// <returns>whether there were any</returns>
+    /// <returns>whether any credentials were stored</returns>
     public async Task<bool> RemoveAsync(string registry, CancellationToken ct)
     {
         var server = ServerOf(registry);
         var helper = _config.HelperOf(server);
-        var isThere = helper is not null && (await context.RunHelper(helper, "get", server, ct)).ExitCode == 0;
-        if (isThere)
-            await AskAsync(helper!, "erase", server, ct);
+        var isStored = helper is not null && (await context.RunHelper(helper, "get", server, ct)).ExitCode == 0;
+        if (isStored)
+            await CallHelperAsync(helper!, "erase", server, ct);
         if (!_config.Remove(server))
-            return isThere;
+            return isStored;
         _config.Save();
         return true;
     }
 
-    private async Task AskAsync(string helper, string action, string input, CancellationToken ct)
+    private async Task CallHelperAsync(string helper, string action, string input, CancellationToken ct)
     {
         var answer = await context.RunHelper(helper, action, input, ct);
         if (answer.ExitCode != 0)
@@ -84,7 +82,7 @@ internal sealed class CredentialStore(CliContext context)
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or NullReferenceException)
         {
-            // What it said may hold a secret: it is not repeated.
+            // The output may contain a secret, so the error omits it.
             throw new CliException(ExitCode.Failed, $"docker-credential-{helper} get returned no Username and Secret");
         }
     }

@@ -7,10 +7,7 @@ using static Orchestrator.Core.Images.RegistryLogins;
 
 namespace Orchestrator.Client.Credentials;
 
-/// <summary>
-/// Docker's file <c>config.json</c>, as far as it is about credentials. What else is in it stays as it is: docker's own
-/// client has it too.
-/// </summary>
+/// <summary>The credentials in Docker's <c>config.json</c>. Other settings are preserved for docker itself.</summary>
 internal sealed class DockerConfig
 {
     private const string Logins = "auths";
@@ -26,7 +23,7 @@ internal sealed class DockerConfig
     public string Path { get; }
 
     /// <summary>Empty when there is no such file.</summary>
-    /// <exception cref="CliException">it cannot be read</exception>
+    /// <exception cref="CliException">the file cannot be read or parsed</exception>
     public static DockerConfig Load(CliContext context)
     {
         var path = System.IO.Path.Combine(DirectoryOf(context), "config.json");
@@ -52,7 +49,7 @@ internal sealed class DockerConfig
         }
     }
 
-    /// <summary>The program that keeps the credentials of a server; null: this file does.</summary>
+    /// <summary>The server's credential helper; null if this file stores its credentials.</summary>
     public string? HelperOf(string server)
     {
         var own = (_content["credHelpers"] as JsonObject)?
@@ -60,7 +57,7 @@ internal sealed class DockerConfig
         return Text(own) ?? Text(_content["credsStore"]);
     }
 
-    /// <summary>null: this file has none for it.</summary>
+    /// <summary>null if the file has no credentials for the server.</summary>
     public RegistryCredentials? Find(string server)
     {
         try
@@ -75,7 +72,7 @@ internal sealed class DockerConfig
         }
     }
 
-    /// <param name="login">null: the server is known, and a helper has its credentials</param>
+    /// <param name="login">null records only the server, whose credentials a helper stores</param>
     public void Put(string server, RegistryCredentials? login)
     {
         Remove(server);
@@ -89,7 +86,7 @@ internal sealed class DockerConfig
         logins[server] = entry;
     }
 
-    /// <returns>whether it was there</returns>
+    /// <returns>whether the server had an entry</returns>
     public bool Remove(string server)
     {
         if (_content[Logins] is not JsonObject logins)
@@ -100,8 +97,8 @@ internal sealed class DockerConfig
         return known.Length > 0;
     }
 
-    /// <summary>With tabs, as docker writes it.</summary>
-    /// <exception cref="CliException">the disk refused: the old file is still there</exception>
+    /// <summary>Indents with tabs, as docker does.</summary>
+    /// <exception cref="CliException">the write failed; the old file is unchanged</exception>
     public void Save()
     {
         using var buffer = new MemoryStream();

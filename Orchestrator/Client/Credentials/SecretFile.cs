@@ -6,7 +6,7 @@ internal static class SecretFile
     private const UnixFileMode OwnerOnly =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary>The old file or the new one, never half of each; a link to it stays a link.</summary>
+    /// <summary>Replaces the file atomically. A symbolic link is followed and preserved.</summary>
     public static void Write(string path, byte[] content)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!, OwnerOnly);

@@ -10,21 +10,21 @@ internal enum ReceivedStream
     Out = 1,
     Error = 2,
 
-    /// <summary>What is missing, and why: the rest is there.</summary>
+    /// <summary>A warning about missing log output. The rest of the log is delivered.</summary>
     Gap = 3,
 }
 
-/// <param name="Text">one line with its line end; bytes, since programs write what they like</param>
+/// <param name="Text">one line with its terminator; bytes, because the output may have any encoding</param>
 internal readonly record struct ReceivedLogLine(ReceivedStream Stream, ReadOnlyMemory<byte> Text);
 
-/// <summary>Takes a multiplexed stream apart: kind, three zero bytes, length (big endian), payload.</summary>
+/// <summary>Demultiplexes a log stream. A frame is: kind, three zero bytes, length (big endian), payload.</summary>
 internal static class LogFrameReader
 {
     private const int HeaderSize = 8;
     private const int SystemError = 3;
     private const int MaxPayload = 16 * 1024 * 1024;
 
-    /// <exception cref="CliException">not such a stream, cut off, or an error that the daemon sent in it</exception>
+    /// <exception cref="CliException">the stream is malformed or truncated, or contains a daemon error</exception>
     public static async IAsyncEnumerable<ReceivedLogLine> ReadAsync(
         Stream stream, [EnumeratorCancellation] CancellationToken ct)
     {

@@ -3,16 +3,16 @@ using System.Text;
 namespace Orchestrator.Client.Logs;
 
 /// <summary>A log line and where it comes from.</summary>
-/// <param name="Time">RFC 3339; "" unless it was asked for</param>
+/// <param name="Time">RFC 3339; "" unless timestamps were requested</param>
 internal sealed record ParsedLine(string Time, string NodeId, string ServiceId, string TaskId)
 {
-    /// <summary>Other attributes, <c>key=value</c> by commas.</summary>
+    /// <summary>Other attributes, as comma-separated <c>key=value</c> pairs.</summary>
     public string Details { get; init; } = "";
 
     /// <summary>Empty unless containers were selected.</summary>
     public string Container { get; init; } = "";
 
-    /// <summary>With its line end, as it was written.</summary>
+    /// <summary>Unmodified, including the line terminator.</summary>
     public ReadOnlyMemory<byte> Message { get; init; }
 }
 

@@ -1,12 +1,12 @@
 namespace Orchestrator.Client.Logs;
 
-/// <summary>Standard output and error for bytes that are written as they are, in their order.</summary>
+/// <summary>Buffered binary stdout and stderr that preserve the order of writes.</summary>
 internal sealed class LogOutput(CliContext context) : IAsyncDisposable
 {
     private readonly BufferedStream _out = new(context.OpenOutput());
     private readonly BufferedStream _error = new(context.OpenErrorOutput());
 
-    /// <param name="error">where it goes to; the other one is flushed first: both may be one file</param>
+    /// <param name="error">selects stderr. The other stream is flushed first, since both may be one file.</param>
     public async Task<Stream> ToAsync(bool error, CancellationToken ct)
     {
         await (error ? _out : _error).FlushAsync(ct);

@@ -4,8 +4,7 @@ using Orchestrator.Client.Commands.Tasks;
 
 namespace Orchestrator.Client.Logs;
 
-/// <summary>What stands before each line: <c>web.2.x1y2z3@node1    | </c>. Names are asked for once and
-/// remembered.</summary>
+/// <summary>Builds the prefix of each line: <c>web.2.x1y2z3@node1    | </c>. Names are cached.</summary>
 internal sealed class LogPrefixes(Invocation run)
 {
     private const string Reset = "\e[0m";
@@ -17,7 +16,7 @@ internal sealed class LogPrefixes(Invocation run)
     private readonly Dictionary<string, string> _services = new(StringComparer.Ordinal);
     private int _width;
 
-    /// <summary>Learns the tasks that are there, so that the columns align from the first line on.</summary>
+    /// <summary>Loads the existing tasks, so that the columns align from the first line.</summary>
     public async Task LearnAsync(IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
         foreach (var service in services)
@@ -33,7 +32,7 @@ internal sealed class LogPrefixes(Invocation run)
     public async Task<string> ForAsync(ParsedLine line, CancellationToken ct)
     {
         if (!_labels.TryGetValue(line.TaskId, out var label))
-            _labels[line.TaskId] = label = await AskAsync(line, ct);
+            _labels[line.TaskId] = label = await LookUpAsync(line, ct);
         if (line.Container.Length > 0)
             label = $"{label}/{line.Container}";
         _width = Math.Max(_width, label.Length);
@@ -45,7 +44,7 @@ internal sealed class LogPrefixes(Invocation run)
 
     private static int StableHash(string text) => text.Aggregate(0, (hash, c) => ((hash * 31) + c) & 0xFFFFFF);
 
-    private async Task<string> AskAsync(ParsedLine line, CancellationToken ct)
+    private async Task<string> LookUpAsync(ParsedLine line, CancellationToken ct)
     {
         try
         {
@@ -63,9 +62,9 @@ internal sealed class LogPrefixes(Invocation run)
 
     private string Describe(TaskDto task)
     {
-        var place = ShownWords.Slot(task) ?? ShownWords.Id(task.NodeId ?? "", inFull: false);
+        var slot = ShownWords.Slot(task) ?? ShownWords.Id(task.NodeId ?? "", inFull: false);
         var id = run.IsOn("--no-task-ids") ? "" : "." + ShownWords.Id(task.Id, run.IsOn("--no-trunc"));
-        return $"{Name(_services, task.ServiceId ?? "")}.{place}{id}@{Name(_nodes, task.NodeId ?? "")}";
+        return $"{Name(_services, task.ServiceId ?? "")}.{slot}{id}@{Name(_nodes, task.NodeId ?? "")}";
     }
 
     private string Name(Dictionary<string, string> names, string id) =>

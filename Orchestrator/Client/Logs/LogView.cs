@@ -7,7 +7,7 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Logs;
 
-/// <summary>Prints the logs of services, as the flags of a command say.</summary>
+/// <summary>The flags and output that the logs commands share.</summary>
 internal static class LogView
 {
     private const string All = "all";
@@ -31,7 +31,7 @@ internal static class LogView
         Flag.NoTrunc(),
     ];
 
-    /// <param name="services">whose tasks the log is of</param>
+    /// <param name="services">the services that the log belongs to</param>
     public static async Task<int> ShowAsync(
         Invocation run, LogTarget target, LogSelection lines, IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {
@@ -45,7 +45,7 @@ internal static class LogView
         await run.Out.FlushAsync(ct);
         if (isTerminal)
         {
-            // The output of a terminal has no frames: it is passed on as it comes.
+            // TTY output is not multiplexed, so it is copied unchanged.
             await using var output = run.Context.OpenOutput();
             await stream.CopyToAsync(output, ct);
         }
@@ -54,7 +54,7 @@ internal static class LogView
         return ExitCode.Ok;
     }
 
-    /// <summary>What the flags ask for. Read it first: nobody is asked when they are wrong.</summary>
+    /// <summary>Parses the flags. Call it first, so that invalid flags fail before any request.</summary>
     public static LogSelection Selection(Invocation run)
     {
         if (run.IsOn("--follow") && run.Text("--until") is not null)
@@ -63,8 +63,8 @@ internal static class LogView
             throw CliException.Usage($"{ContainerFlag.Name} and {AllContainers} are mutually exclusive");
         return new LogSelection(
             Follow: run.IsOn("--follow"),
-            Since: Moment(run, "--since"),
-            Until: Moment(run, "--until"),
+            Since: ParseTime(run, "--since"),
+            Until: ParseTime(run, "--until"),
             Grep: run.Text("--grep"),
             Regex: run.Text("--regex"),
             Timestamps: run.IsOn("--timestamps"),
@@ -75,7 +75,7 @@ internal static class LogView
         };
     }
 
-    private static string? Moment(Invocation run, string flag) =>
+    private static string? ParseTime(Invocation run, string flag) =>
         run.Text(flag) is { } time ? run.Read(flag, time, text => TimeSyntax.ParseSince(text, run.Now)) : null;
 
     private static string ParseTail(string text) => text == All ? All : Invariantly.Text(Invocation.ParseCount(text));

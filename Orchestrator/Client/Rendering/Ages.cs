@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>How long, in words, as the docker tools say it.</summary>
+/// <summary>Formats durations in words, as docker does.</summary>
 public static class Ages
 {
     private const int HoursPerDay = 24;
@@ -28,7 +28,7 @@ public static class Ages
         };
     }
 
-    /// <summary><c>5 seconds ago</c>; nothing for a moment that never was.</summary>
+    /// <summary><c>5 seconds ago</c>; empty for an unset time.</summary>
     public static string Ago(DateTimeOffset moment, DateTimeOffset now) =>
         moment.Year <= 1 ? "" : Describe(now - moment).ToLowerInvariant() + " ago";
 

@@ -3,10 +3,10 @@ using Orchestrator.Core.Primitives.Templates;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>The value of --format, with its errors pointed at.</summary>
+/// <summary>Parses and renders --format templates. Errors point at their position.</summary>
 internal static class FormatOption
 {
-    /// <exception cref="CliException">the template is wrong</exception>
+    /// <exception cref="CliException">the template is invalid</exception>
     public static TextTemplate Parse(string format)
     {
         var text = Unescape(format);

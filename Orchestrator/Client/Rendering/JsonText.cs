@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>JSON for people and pipes: four spaces or none, and only what must be escaped is.</summary>
+/// <summary>Writes JSON, compact or indented by four spaces, with minimal escaping.</summary>
 public static class JsonText
 {
     private const int Indent = 4;

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Client.Rendering;
 
 /// <summary>Prints rows as a table, as JSON lines, or through a template.</summary>
-/// <param name="columns">all that can be asked for</param>
-/// <param name="shown">fields of the plain table, in order</param>
+/// <param name="columns">all available columns</param>
+/// <param name="shown">the fields of the default table, in order</param>
 public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<string> shown)
 {
     private const string TablePrefix = "table";
@@ -12,7 +12,7 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
     private readonly TemplateSchema _schema = TemplateSchema.Of(columns.Select(column => column.Field).ToList());
 
     /// <param name="format">null or <c>table</c>, <c>json</c>, <c>table TEMPLATE</c>, or a template</param>
-    /// <exception cref="CliException">the template is wrong</exception>
+    /// <exception cref="CliException">the template is invalid</exception>
     public void Write(TextWriter output, IReadOnlyList<T> rows, string? format)
     {
         if (output is CollectedList collected)

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>Prints the one object there is, as JSON or through a template.</summary>
+/// <summary>Prints a single object, as JSON or through a template.</summary>
 public static class SingleView
 {
     public static void Write(TextWriter output, JsonNode value, TemplateSchema schema, string format) =>

@@ -5,7 +5,6 @@ using Orchestrator.Core.Primitives.Templates;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>What a template can call.</summary>
 internal static class TemplateFunctions
 {
     private static readonly ImmutableArray<string> Names =

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>Which fields a value can have, so that a misspelt one is told from one that is absent.</summary>
+/// <summary>The valid fields of a value. Distinguishes a misspelt field from an absent one.</summary>
 public sealed class TemplateSchema
 {
     private readonly Func<string, TemplateSchema?> _member;
@@ -10,12 +10,12 @@ public sealed class TemplateSchema
     private TemplateSchema(IReadOnlyList<string> fields, Func<string, TemplateSchema?> member) =>
         (Fields, _member) = (fields, member);
 
-    /// <summary>Any field may be there: maps from text to text, and plain values.</summary>
+    /// <summary>Allows any field. Used for string maps and scalar values.</summary>
     public static TemplateSchema Open { get; } = new([], _ => Open);
 
     public IReadOnlyList<string> Fields { get; }
 
-    /// <summary>Of the elements, for lists and maps.</summary>
+    /// <summary>The element schema of a list or map.</summary>
     public TemplateSchema? Element { get; private init; }
 
     /// <summary>null when there is no such field.</summary>
@@ -25,7 +25,7 @@ public sealed class TemplateSchema
     public static TemplateSchema Of(IReadOnlyList<string> fields) =>
         new(fields, name => fields.Contains(name, StringComparer.Ordinal) ? Open : null);
 
-    /// <summary>The members of a contract, as its JSON knows them.</summary>
+    /// <summary>The properties of an API contract, by their JSON names.</summary>
     public static TemplateSchema Of(JsonTypeInfo type)
     {
         if (type.Kind != JsonTypeInfoKind.Object)

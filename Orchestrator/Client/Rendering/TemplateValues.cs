@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>How JSON values look and count in a template.</summary>
+/// <summary>The text, truth value, length and elements of JSON values in templates.</summary>
 internal static class TemplateValues
 {
     private const string NoValue = "<no value>";

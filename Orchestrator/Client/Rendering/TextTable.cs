@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>Aligns columns. Widths count characters as the terminal shows them, colour codes not included.</summary>
+/// <summary>Writes rows in aligned columns.</summary>
 public sealed class TextTable
 {
     private const int MinColumn = 10;
@@ -45,7 +45,7 @@ public sealed class TextTable
         return widths;
     }
 
-    /// <summary>Columns of the screen: surrogate pairs and combining marks count once or not at all.</summary>
+    /// <summary>The width in terminal columns: a surrogate pair counts as one, a combining mark as zero.</summary>
     private static int Length(string text)
     {
         var length = 0;

@@ -3,10 +3,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Affinities of a service: Docker's specification has no field for them, they travel as a label.</summary>
+/// <summary>A service's affinities are stored in a label, because Docker's spec has no field for them.</summary>
 internal static class AffinityLabel
 {
-    /// <exception cref="CliException">the label is no list: somebody wrote it by hand</exception>
+    /// <exception cref="CliException">the label is not a JSON array, as after a manual edit</exception>
     public static IReadOnlyList<string>? Read(ServiceSpecDto spec)
     {
         if (spec.Labels?.GetValueOrDefault(ServiceOptions.Affinities.Label) is not { } text)

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>How the process runs.</summary>
+/// <summary>Flags for the container's process.</summary>
 internal static class ContainerFlags
 {
     private const string AllCapabilities = "ALL";
@@ -51,7 +51,7 @@ internal static class ContainerFlags
             ? score
             : throw new FormatException($"\"{text}\" is not a number from -1000 to 1000");
 
-    /// <summary>The last word counts: what is added is no longer dropped, and the other way round.</summary>
+    /// <summary>Adding a capability removes it from the drop list, and vice versa.</summary>
     private static void ApplyCapabilities(Invocation run, ContainerSpecDto container)
     {
         var added = run.List("--cap-add").Select(Normalize).ToList();

@@ -37,17 +37,17 @@ internal static class FileFlags
         where T : INamedFile
     {
         var names = run.List(flag);
-        ListFlag.WarnOfMissing(run, flag, names.Where(name => files?.Any(file => Means(name, file)) != true));
+        ListFlag.WarnOfMissing(run, flag, names.Where(name => files?.Any(file => Matches(name, file)) != true));
         return names.Count == 0 || files is null
             ? files
-            : [.. files.Where(file => !names.Any(name => Means(name, file)))];
+            : [.. files.Where(file => !names.Any(name => Matches(name, file)))];
     }
 
-    private static bool Means(string text, INamedFile file) => text.Split('=', 2) is ["env", var variable]
+    private static bool Matches(string text, INamedFile file) => text.Split('=', 2) is ["env", var variable]
         ? file.File?.Name == PodNames.VariableTarget + variable
         : file.Name == text;
 
-    /// <param name="flags">has the values; <paramref name="run"/> has the daemon</param>
+    /// <param name="flags">provides the flag values; <paramref name="run"/> provides the API client</param>
     public static async Task AddAsync(
         Invocation run, Invocation flags, string suffix, ContainerSpecDto container, CancellationToken ct)
     {
@@ -66,8 +66,8 @@ internal static class FileFlags
         container.Configs = With(container.Configs, configs);
     }
 
-    /// <summary>Gives each its id.</summary>
-    /// <returns>those that are not there: <c>secret db_password</c></returns>
+    /// <summary>Looks up and sets the ID of each reference.</summary>
+    /// <returns>the missing objects, such as <c>secret db_password</c></returns>
     private static async Task<IEnumerable<string>> FindAsync(
         Invocation run, ArgumentKind kind, IReadOnlyList<INamedFile> files, CancellationToken ct)
     {
@@ -81,8 +81,7 @@ internal static class FileFlags
         return files.Where(file => file.Id is null).Select(file => $"{kind.Word} {file.Name}").Distinct();
     }
 
-    /// <summary>What a task finds at the same place gives way, and the others keep theirs: another order would replace
-    /// tasks.</summary>
+    /// <summary>Replaces a file with the same target in place, because reordering would replace the tasks.</summary>
     private static IReadOnlyList<T>? With<T>(IReadOnlyList<T>? files, IReadOnlyList<T> added) where T : INamedFile
     {
         if (added.Count == 0)

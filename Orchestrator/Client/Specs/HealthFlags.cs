@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>--health-*: whether the process does its work.</summary>
+/// <summary>The --health-* flags.</summary>
 internal static class HealthFlags
 {
     private const string None = "NONE";

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Which image a tag stands for, who asks the registry, and with which credentials.</summary>
+/// <summary>Flags for resolving image tags to digests, and for registry credentials.</summary>
 internal static class ImageFlags
 {
     public const string Resolve = "--resolve-image";
@@ -22,13 +22,11 @@ internal static class ImageFlags
         Flag.Switch(WithAuth, "Send your registry credentials to the nodes; see swarmnet login"),
     ];
 
-    /// <summary>
-    /// Somebody brings the images to the nodes. Those have no digest of a registry by which they are found.
-    /// </summary>
-    public static bool NodesHaveIt(ServiceSpecDto spec) =>
+    /// <summary>The images may be preloaded on the nodes, where they have no registry digest to match.</summary>
+    public static bool MayBePreloaded(ServiceSpecDto spec) =>
         spec.Labels?.GetValueOrDefault(ServiceOptions.Pull.Label) is { } pull && pull != Always;
 
-    /// <summary>null when it was not said.</summary>
+    /// <summary>null if neither flag was given.</summary>
     public static string? WhenToResolve(Invocation run) =>
         run.IsOn(NoResolve) ? Never : run.Choice(Resolve, Always, Changed, Never);
 }

@@ -16,7 +16,7 @@ internal abstract record ListFlag(string Name, string Description)
     /// <summary>One-letter name at creation, with its dash.</summary>
     public string? Alias { get; init; }
 
-    /// <summary>What --X-rm takes.</summary>
+    /// <summary>Describes the argument of --X-rm in help.</summary>
     public string Removed { get; init; } = "a value";
 
     public Option CreateOption => Flag.List("--" + Name, Description, Value, Alias).In(Section);
@@ -35,10 +35,7 @@ internal abstract record ListFlag(string Name, string Description)
         Add(run, $"--{Name}-add", spec);
     }
 
-    /// <summary>
-    /// A script may remove what is gone already, so that is no error; who has misspelt it must not believe that it is
-    /// gone.
-    /// </summary>
+    /// <summary>A missing entry is not an error, so that scripts can be rerun. The warning reveals typos.</summary>
     public static void WarnOfMissing(Invocation run, string flag, IEnumerable<string> texts)
     {
         foreach (var text in texts)
@@ -62,7 +59,7 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
 
     public required Action<ServiceSpecDto, IReadOnlyList<T>?> Set { get; init; }
 
-    /// <summary>Whether a text given to --X-rm means a value; by default when it is its key.</summary>
+    /// <summary>Whether an argument of --X-rm matches a value. By default it is compared with the key.</summary>
     public Func<string, T, bool>? Means { get; init; }
 
     /// <summary>Splits a text given to --X-rm, if --X-add takes several values in one text.</summary>

@@ -82,8 +82,8 @@ internal static class ListFlags
         new OrderedFlag<string>("dns", "DNS server")
         {
             Section = FlagSection.Networking,
-            Removed = "a DNS server", Parse = text => [ParseAddress(text)], Key = MeaningOfAddress,
-            Means = (text, value) => MeaningOfAddress(text) == MeaningOfAddress(value),
+            Removed = "a DNS server", Parse = text => [ParseAddress(text)], Key = NormalizeAddress,
+            Means = (text, value) => NormalizeAddress(text) == NormalizeAddress(value),
             Get = spec => spec.Dns().Nameservers, Set = (spec, list) => spec.Dns().Nameservers = list,
         },
         new OrderedFlag<string>("dns-option", "DNS option, as in resolv.conf")
@@ -95,8 +95,8 @@ internal static class ListFlags
         new OrderedFlag<string>("dns-search", "DNS search domain")
         {
             Section = FlagSection.Networking,
-            Removed = "a DNS search domain", Parse = text => [text], Key = MeaningOfDomain,
-            Means = (text, value) => MeaningOfDomain(text) == MeaningOfDomain(value),
+            Removed = "a DNS search domain", Parse = text => [text], Key = NormalizeDomain,
+            Means = (text, value) => NormalizeDomain(text) == NormalizeDomain(value),
             Get = spec => spec.Dns().Search, Set = (spec, list) => spec.Dns().Search = list,
         },
         new OrderedFlag<string>("group", "Additional group of the user in the container")
@@ -109,7 +109,7 @@ internal static class ListFlags
         {
             Section = FlagSection.Networking,
             Removed = "a hosts entry by its name", Parse = text => [ResourceSyntax.ParseHost(text)], Key = text => text,
-            Means = MeansHost,
+            Means = MatchesHost,
             Get = spec => spec.Container().Hosts, Set = (spec, list) => spec.Container().Hosts = list,
         },
     ];
@@ -149,8 +149,8 @@ internal static class ListFlags
         {
             Section = FlagSection.Storage,
             Value = "mount", Removed = "a mount by its target", Parse = text => [MountSyntax.Parse(text)],
-            Key = mount => MeaningOfPath(mount.Target ?? ""),
-            Means = (text, mount) => MeaningOfPath(text) == MeaningOfPath(mount.Target ?? ""),
+            Key = mount => NormalizePath(mount.Target ?? ""),
+            Means = (text, mount) => NormalizePath(text) == NormalizePath(mount.Target ?? ""),
             Get = spec => spec.Container().Mounts, Set = (spec, list) => spec.Container().Mounts = list,
         },
         new OrderedFlag<PortConfigDto>(
@@ -160,7 +160,7 @@ internal static class ListFlags
         {
             Section = FlagSection.Networking,
             Value = "port", Alias = "-p", Removed = "a port by its target, 80 or 80/udp",
-            Parse = PublishSyntax.Parse, Key = PortKey, Means = MeansPort,
+            Parse = PublishSyntax.Parse, Key = PortKey, Means = MatchesPort,
             Get = spec => spec.Endpoint().Ports, Set = (spec, list) => spec.Endpoint().Ports = list,
         },
         new OrderedFlag<UlimitDto>("ulimit", "Process limit (ulimit), name=soft:hard")
@@ -184,9 +184,9 @@ internal static class ListFlags
             Section = FlagSection.Placement,
             Value = "pref", Removed = "a placement preference, spread=KEY", Parse = text =>
                 [ResourceSyntax.ParsePreference(text)],
-            Key = preference => MeaningOfSpread(preference.Spread?.SpreadDescriptor ?? ""),
+            Key = preference => NormalizeSpread(preference.Spread?.SpreadDescriptor ?? ""),
             Means = (text, preference) =>
-                MeaningOfSpread(text) == MeaningOfSpread(preference.Spread?.SpreadDescriptor ?? ""),
+                NormalizeSpread(text) == NormalizeSpread(preference.Spread?.SpreadDescriptor ?? ""),
             Get = spec => spec.Placement().Preferences, Set = (spec, list) => spec.Placement().Preferences = list,
         },
     ];
@@ -195,30 +195,30 @@ internal static class ListFlags
         ? text
         : throw new FormatException($"\"{text}\" is not an IP address");
 
-    private static string MeaningOfAddress(string text) =>
+    private static string NormalizeAddress(string text) =>
         System.Net.IPAddress.TryParse(text, out var address) ? address.ToString() : text;
 
-    private static string MeaningOfDomain(string text) => text.TrimEnd('.').ToLowerInvariant();
+    private static string NormalizeDomain(string text) => text.TrimEnd('.').ToLowerInvariant();
 
-    private static string MeaningOfPath(string text) =>
+    private static string NormalizePath(string text) =>
         "/" + string.Join('/', text.Split('/', StringSplitOptions.RemoveEmptyEntries));
 
     /// <param name="text">with or without <c>spread=</c></param>
-    private static string MeaningOfSpread(string text) => NodeAttribute.MeaningOf(
+    private static string NormalizeSpread(string text) => NodeAttribute.MeaningOf(
         (text.StartsWith("spread=", StringComparison.OrdinalIgnoreCase) ? text["spread=".Length..] : text).Trim());
 
-    private static bool MeansHost(string text, string line)
+    private static bool MatchesHost(string text, string line)
     {
         var at = text.IndexOfAny([':', '=']);
         var name = at < 0 ? text : text[..at];
         return line.Split(' ', 2) is [var address, var host] && host.Equals(name, StringComparison.OrdinalIgnoreCase)
-            && (at < 0 || MeaningOfAddress(address) == MeaningOfAddress(text[(at + 1)..].Trim('[', ']')));
+            && (at < 0 || NormalizeAddress(address) == NormalizeAddress(text[(at + 1)..].Trim('[', ']')));
     }
 
     private static string PortKey(PortConfigDto port) =>
         string.Create(CultureInfo.InvariantCulture, $"{port.PublishedPort}:{port.TargetPort}/{port.Protocol ?? "tcp"}");
 
-    private static bool MeansPort(string text, PortConfigDto port)
+    private static bool MatchesPort(string text, PortConfigDto port)
     {
         var slash = text.IndexOf('/', StringComparison.Ordinal);
         var protocol = slash < 0 ? "tcp" : text[(slash + 1)..];

@@ -22,14 +22,14 @@ internal static class NetworkFlags
         Flag.List(Remove, "Remove a network by its name", "network"),
     ];
 
-    /// <summary>The daemon takes names, and says which one it does not know.</summary>
+    /// <summary>Needs no lookup: the daemon accepts names and reports unknown ones.</summary>
     public static void ApplyCreate(Invocation run, ServiceSpecDto spec)
     {
         if (run.ParseEach(Create, NetworkSyntax.ParseAttachment) is { Count: > 0 } networks)
             spec.Task().Networks = networks;
     }
 
-    /// <summary>What is stored names networks by their ids, so what the user names is looked up.</summary>
+    /// <summary>The stored spec refers to networks by ID, so the given names are looked up.</summary>
     public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         var added = run.ParseEach(Add, NetworkSyntax.ParseAttachment);

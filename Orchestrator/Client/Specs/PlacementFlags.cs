@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Resources, where tasks go, logs, and how many.</summary>
+/// <summary>Flags for resources, placement, logging and the replica count.</summary>
 internal static class PlacementFlags
 {
     public static IEnumerable<Option> Options() =>

@@ -3,7 +3,7 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>From flags to the specification of a service, new or changed.</summary>
+/// <summary>Creates or updates a service spec from flags.</summary>
 internal static class SpecBuilder
 {
     public static IEnumerable<Option> CreateOptions() =>

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Specs;
 
-/// <summary>Parts of a service's specification, made on demand.</summary>
+/// <summary>Accessors that create a missing part of a service spec.</summary>
 internal static class SpecParts
 {
     public static TaskSpecDto Task(this ServiceSpecDto spec) => spec.TaskTemplate ??= new TaskSpecDto();

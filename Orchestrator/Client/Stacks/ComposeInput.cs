@@ -1,22 +1,21 @@
 namespace Orchestrator.Client.Stacks;
 
-/// <summary>What people ask for, and what their machine lends: nothing else of it is touched.</summary>
+/// <summary>The planner's options, and its only access to the client's files and environment.</summary>
 public sealed record ComposeInput
 {
-    /// <summary>Of the stack; in front of the names of all that is made.</summary>
+    /// <summary>The stack name, which prefixes the names of the stack's objects.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Later ones win. The folder of the first is the one that relative paths start from.</summary>
+    /// <summary>Later files override earlier ones. Relative paths start from the first file's folder.</summary>
     public required ImmutableArray<string> Files { get; init; }
 
-    /// <summary>Those of the files' services that are wanted besides the ones without a profile; <c>*</c> = all.
-    /// </summary>
+    /// <summary>The enabled profiles; <c>*</c> enables all. Services without a profile are always enabled.</summary>
     public ImmutableArray<string> Profiles { get; init; } = [];
 
     /// <summary>They replace <c>.env</c>, and later ones win.</summary>
     public ImmutableArray<string> EnvironmentFiles { get; init; } = [];
 
-    /// <summary><c>COMPOSE_FILE</c> has selected the files, so the present folder's <c>.env</c> comes first.</summary>
+    /// <summary><c>COMPOSE_FILE</c> selected the files, so the working directory's <c>.env</c> comes first.</summary>
     public bool IsSelectedByVariable { get; init; }
 
     /// <summary>The images of services with a <c>build</c> section will be built.</summary>
@@ -25,13 +24,13 @@ public sealed record ComposeInput
     /// <summary>Whether the stack runs an earlier build with this generated <c>name:tag</c>.</summary>
     public Func<string, bool> IsBuildDeployed { get; init; } = _ => false;
 
-    /// <summary>The present folder.</summary>
+    /// <summary>The working directory.</summary>
     public required string Folder { get; init; }
 
-    /// <summary>What <c>~</c> stands for.</summary>
+    /// <summary>The expansion of <c>~</c>.</summary>
     public required string Home { get; init; }
 
-    /// <summary>Of the caller's environment; null when it is not set.</summary>
+    /// <summary>Reads an environment variable; null if it is not set.</summary>
     public required Func<string, string?> Variable { get; init; }
 
     /// <summary>The content at a full path; null when there is no such file.</summary>

@@ -1,8 +1,8 @@
 namespace Orchestrator.Client.Stacks;
 
 /// <summary>A file that was read.</summary>
-/// <param name="Path">in full</param>
-/// <param name="Name">as people know it</param>
+/// <param name="Path">absolute</param>
+/// <param name="Name">as shown in messages</param>
 /// <param name="Folder">where its relative paths start</param>
 public sealed record ComposeFile(string Path, string Name, string Folder);
 
@@ -12,8 +12,8 @@ public readonly record struct ComposePlace(ComposeFile Source, int Line)
     public override string ToString() => Line == 0 ? Source.Name : $"{Source.Name}:{Line}";
 }
 
-/// <summary>What is wrong, or has no effect, and what to write instead.</summary>
-/// <param name="IsError">nothing can be deployed before it is put right</param>
+/// <summary>An error or warning in a file, with a suggested fix.</summary>
+/// <param name="IsError">the problem blocks the deployment</param>
 public sealed record ComposeProblem(ComposePlace Place, string Text, bool IsError)
 {
     /// <summary>The key or field that <see cref="Text"/> starts with, before a colon; may be empty.</summary>
@@ -25,7 +25,7 @@ public sealed record ComposeProblem(ComposePlace Place, string Text, bool IsErro
     public override string ToString() => $"{Place}: {(IsError ? "" : "warning: ")}{Text}";
 }
 
-/// <summary>The files cannot be deployed. All that was found is in it, warnings too.</summary>
+/// <summary>The files cannot be deployed. Contains all problems, including warnings.</summary>
 public sealed class ComposeException(ImmutableArray<ComposeProblem> problems) : Exception(string.Join('\n', problems))
 {
     public ImmutableArray<ComposeProblem> Problems { get; } = problems;

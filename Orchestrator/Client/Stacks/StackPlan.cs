@@ -1,14 +1,14 @@
 namespace Orchestrator.Client.Stacks;
 
-/// <summary>What the cluster is asked to have, as requests of its API.</summary>
+/// <summary>The desired state of a stack, as API requests.</summary>
 public sealed record StackPlan
 {
     public required string Name { get; init; }
 
-    /// <summary>Each after those that it waits for.</summary>
+    /// <summary>In dependency order.</summary>
     public required ImmutableArray<PlannedService> Services { get; init; }
 
-    /// <summary>Only those that a service is on.</summary>
+    /// <summary>Only the networks that are in use.</summary>
     public required ImmutableArray<PlannedNetwork> Networks { get; init; }
 
     public required ImmutableArray<PlannedFile> Secrets { get; init; }
@@ -47,13 +47,13 @@ public sealed record StackPlan
 }
 
 /// <param name="Key">its name in the file</param>
-/// <param name="Spec">names its secrets and configs; their ids are known when they are there</param>
+/// <param name="Spec">refers to secrets and configs by name; their IDs are known once they exist</param>
 public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlace Place)
 {
     /// <summary>Null unless the image is to be built.</summary>
     public PlannedBuild? Build { get; init; }
 
-    /// <summary>If the spec has no number of replicas, the present one is raised to this.</summary>
+    /// <summary>If the spec has no replica count, the current count is raised to at least this.</summary>
     public ulong? MinReplicas { get; init; }
 }
 
@@ -68,7 +68,7 @@ public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments
     public IReadOnlyDictionary<string, string> Variables { get; init; } = ImmutableDictionary<string, string>.Empty;
 }
 
-/// <param name="Request">null: others made it, and it must be there</param>
+/// <param name="Request">null for an external network, which must exist</param>
 public sealed record PlannedNetwork(string Name, NetworkCreateDto? Request, ComposePlace Place)
 {
     /// <summary>It belongs to no stack: it is created if it is missing, and otherwise used as it is.</summary>
@@ -81,5 +81,5 @@ public sealed record PlannedServiceName(ServiceNameSpecDto Spec, ComposePlace Pl
 public sealed record PlannedBackup(BackupPolicyDto Policy, ComposePlace Place, string Origin = "");
 
 /// <summary>A secret or a config.</summary>
-/// <param name="Request">null: others made it, and it must be there</param>
+/// <param name="Request">null for an external object, which must exist</param>
 public sealed record PlannedFile(string Name, TaskFileSpecDto? Request, ComposePlace Place);

@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks;
 
-/// <summary>Compose files to requests of the API. Nothing is asked of the cluster, and nothing is changed.</summary>
+/// <summary>Converts Compose files to API requests, without contacting the cluster.</summary>
 public static class StackPlanner
 {
     public const string FileVariable = "COMPOSE_FILE";
@@ -11,7 +11,7 @@ public static class StackPlanner
     private const string ProfilesVariable = "COMPOSE_PROFILES";
     private const string NameVariable = "COMPOSE_PROJECT_NAME";
 
-    /// <exception cref="ComposeException">all that has to be put right first</exception>
+    /// <exception cref="ComposeException">the files have errors; lists all of them</exception>
     public static StackPlan Plan(ComposeInput input)
     {
         var problems = new ProblemList();
@@ -20,23 +20,22 @@ public static class StackPlanner
         return problems.HasErrors ? throw new ComposeException(problems.All) : plan with { Warnings = problems.All };
     }
 
-    /// <summary>The files as one that means the same, with what they include and extend.</summary>
-    /// <param name="variablesStay">they are not filled in</param>
+    /// <summary>Merges the files into one equivalent file, with include and extends resolved.</summary>
+    /// <param name="variablesStay">skip interpolation</param>
     /// <exception cref="ComposeException">as <see cref="Plan(ComposeInput)"/></exception>
     public static string Merge(ComposeInput input, bool variablesStay)
     {
         var problems = new ProblemList();
         var files = StackFiles.Of(input, problems, variablesStay);
         var merged = files.Read();
-        // People keep it in the present folder or beside the first file, and where these are one, relative paths may
-        // stay.
+        // Users save the output in the working directory or beside the first file. Paths can stay relative only if
+        // both are the same folder.
         var folder = files.Files[0].Folder == input.Folder ? input.Folder : "";
         return problems.HasErrors ? throw new ComposeException(problems.All)
             : YamlWriter.Write(new FullPaths(folder).Write(merged), dollarsAreText: !variablesStay);
     }
 
-    /// <returns>the files that <c>COMPOSE_FILE</c> names, in the environment or the present folder's <c>.env</c>
-    /// </returns>
+    /// <returns>the files in <c>COMPOSE_FILE</c>, from the environment or the working directory's .env</returns>
     public static string[] FilesOfVariable(ComposeInput input)
     {
         // The problems of .env are reported when the project is read.
@@ -92,7 +91,7 @@ public static class StackPlanner
     private static string Relative(string path, string folder) =>
         $"./{Path.GetRelativePath(folder, path).TrimEnd('/')}";
 
-    /// <summary>The files that are named, before they are read.</summary>
+    /// <summary>The selected files, before they are read.</summary>
     private sealed record StackFiles(ImmutableArray<ComposeFile> Files, StackReading Reading, ProblemList Problems)
     {
         public static StackFiles Of(ComposeInput input, ProblemList problems, bool variablesStay)
@@ -110,7 +109,7 @@ public static class StackPlanner
             var own = listed.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
             var readsDefault = own.IsEmpty
                 && input.Variable("COMPOSE_DISABLE_ENV_FILE") is not ("1" or "t" or "T" or "true" or "True" or "TRUE");
-            var variables = new ProjectVariables(input.Variable, named) { StayWritten = variablesStay }
+            var variables = new ProjectVariables(input.Variable, named) { AreLiteral = variablesStay }
                 .Within(own, given, sources, problems, areNeeded: true);
             string[] folders = input.IsSelectedByVariable ? [input.Folder, folder] : [folder];
             foreach (var place in readsDefault ? folders.Distinct() : [])

@@ -2,16 +2,16 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Syntax;
 
-/// <summary>How the tasks of a service get a secret or config.</summary>
+/// <summary>Parses the values of --secret and --config.</summary>
 public static class FileSyntax
 {
     /// <summary><c>db_password</c>, or <c>source=db_password,target=password,uid=0,gid=0,mode=0440,follow=false</c>.
     /// <c>source=db_password,env=PASSWORD</c> is a variable.
     /// </summary>
-    /// <exception cref="FormatException">says what is wrong with the text</exception>
+    /// <exception cref="FormatException">the text is invalid</exception>
     public static T Parse<T>(string text) where T : class, INamedFile, new()
     {
-        // Nothing is left out: in an update that would mean that it is as it was.
+        // Set every field, because an update keeps the stored value of an omitted one.
         var target = new FileTargetDto { Uid = "0", Gid = "0", Mode = MountSyntax.ParseMode("mode", "0444") };
         var file = new T { File = target, Follow = true };
         if (text.Contains('=', StringComparison.Ordinal))

@@ -3,7 +3,7 @@ namespace Orchestrator.Client.Syntax;
 /// <summary><c>key=value</c> texts: labels, sysctls, options, environment.</summary>
 public static class KeyValues
 {
-    /// <summary>A key alone has an empty value; the text wins over what the map says.</summary>
+    /// <summary>Adds or replaces one pair. A key without <c>=</c> gets an empty value.</summary>
     public static IReadOnlyDictionary<string, string> With(IReadOnlyDictionary<string, string>? map, string text)
     {
         var key = KeyOf(text);
@@ -27,14 +27,14 @@ public static class KeyValues
         return result;
     }
 
-    /// <summary>What stands before the first <c>=</c>.</summary>
+    /// <summary>The text before the first <c>=</c>.</summary>
     public static string KeyOf(string text)
     {
         var at = text.IndexOf('=', StringComparison.Ordinal);
         return at < 0 ? text : text[..at];
     }
 
-    /// <summary>Appends <paramref name="text"/>; an earlier one of the same key gives way.</summary>
+    /// <summary>Appends <paramref name="text"/>, or replaces the entry with the same key.</summary>
     public static void Put(List<string> texts, string text)
     {
         var key = KeyOf(text);

@@ -20,7 +20,7 @@ public static class MountSyntax
                     SizeSyntax.ParseBytes(CsvFields.Required(key, value)).ToString(CultureInfo.InvariantCulture);
             else
                 Apply(mount, key, value);
-        Refuse(scratch.Count > 0 && mount.Type != Scratch, "scratch-*", mount.Type!);
+        RejectIf(scratch.Count > 0 && mount.Type != Scratch, "scratch-*", mount.Type!);
         Check(mount);
         return mount.Type == Scratch ? AsScratch(mount, scratch) : mount;
     }
@@ -144,7 +144,7 @@ public static class MountSyntax
         }
     }
 
-    /// <summary>Octal digits, also without the 0 before them.</summary>
+    /// <summary>Octal digits; the leading 0 is optional.</summary>
     internal static uint ParseMode(string key, string text)
     {
         uint mode = 0;
@@ -164,16 +164,16 @@ public static class MountSyntax
             throw new FormatException("a bind mount needs source=/path/on/the/host");
         if (mount.Type == "tmpfs" && !string.IsNullOrEmpty(mount.Source))
             throw new FormatException("a tmpfs mount cannot have a source");
-        Refuse(mount.BindOptions is not null && mount.Type != "bind", "bind-*", mount.Type!);
-        Refuse(
+        RejectIf(mount.BindOptions is not null && mount.Type != "bind", "bind-*", mount.Type!);
+        RejectIf(
             mount is { VolumeOptions: not null, Type: not ("volume" or "cluster" or Scratch) }, "volume-*",
             mount.Type!);
-        Refuse(mount.TmpfsOptions is not null && mount.Type != "tmpfs", "tmpfs-*", mount.Type!);
+        RejectIf(mount.TmpfsOptions is not null && mount.Type != "tmpfs", "tmpfs-*", mount.Type!);
         if (mount.BindOptions is { ReadOnlyForceRecursive: true } or { ReadOnlyNonRecursive: true } && !mount.ReadOnly)
             throw new FormatException("bind-recursive=readonly and bind-recursive=writable also require readonly");
     }
 
-    private static void Refuse(bool mixed, string options, string type)
+    private static void RejectIf(bool mixed, string options, string type)
     {
         if (mixed)
             throw new FormatException(

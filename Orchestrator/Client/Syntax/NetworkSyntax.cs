@@ -2,13 +2,13 @@ using System.Net;
 
 namespace Orchestrator.Client.Syntax;
 
-/// <summary>How a service joins a network, and the addresses of a new one.</summary>
+/// <summary>Parses network attachments and the IPAM flags of a new network.</summary>
 public static class NetworkSyntax
 {
     private const string Example = "write it like my_net, or name=my_net,alias=web";
 
     /// <summary><c>my_net</c>, or <c>name=my_net,alias=web,driver-opt=key=value</c>.</summary>
-    /// <exception cref="FormatException">says what is wrong with the text</exception>
+    /// <exception cref="FormatException">the text is invalid</exception>
     public static NetworkAttachmentDto ParseAttachment(string text)
     {
         if (!text.Contains('=', StringComparison.Ordinal))
@@ -43,9 +43,9 @@ public static class NetworkSyntax
         return network.Target is not null ? network : throw new FormatException($"the name is missing: {Example}");
     }
 
-    /// <summary>Puts each range, gateway and reserved address to the subnet that it is in.</summary>
+    /// <summary>Assigns each range, gateway and reserved address to the subnet that contains it.</summary>
     /// <param name="reserved"><c>name=address</c></param>
-    /// <exception cref="FormatException">one has no subnet, or is none</exception>
+    /// <exception cref="FormatException">an address is invalid, or is in none of the subnets</exception>
     public static IReadOnlyList<IpamPoolDto> ToPools(
         IReadOnlyList<string> subnets, IReadOnlyList<string> ranges, IReadOnlyList<string> gateways,
         IReadOnlyList<string> reserved)

@@ -14,7 +14,7 @@ public static class PublishSyntax
         foreach (var (key, value) in CsvFields.ParsePairs(text))
             Apply(port, key, value);
 
-        // Left out it would mean: as it was.
+        // Always set, because an omitted field keeps its stored value.
         if (port.PublishMode == "host")
             (port.HostIp, port.PublishedPortEnd) = (port.HostIp ?? "", port.PublishedPortEnd ?? 0);
         return port.TargetPort > 0 ? port : throw new FormatException($"target is missing: {Example}");
@@ -51,7 +51,7 @@ public static class PublishSyntax
         }
     }
 
-    /// <summary>Of a range each task gets one port.</summary>
+    /// <summary>With a range, each task gets one of its ports.</summary>
     private static void SetPublished(PortConfigDto port, string value)
     {
         if (value == "0")

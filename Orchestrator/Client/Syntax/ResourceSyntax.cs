@@ -14,7 +14,7 @@ public static class ResourceSyntax
 
     private static readonly string[] ConstraintOperators = ["==", "!=", ">", "<", " in", " notin", "exists"];
 
-    /// <summary><c>nofile=1024:2048</c>, soft and hard; one number is both; −1 is without limit.</summary>
+    /// <summary><c>nofile=1024:2048</c> (soft:hard). One number sets both; −1 means unlimited.</summary>
     public static UlimitDto ParseUlimit(string text)
     {
         var name = KeyValues.KeyOf(text);
@@ -73,7 +73,7 @@ public static class ResourceSyntax
             ? new PlacementPreferenceDto { Spread = new SpreadDto { SpreadDescriptor = text["spread=".Length..] } }
             : throw new FormatException($"\"{text}\" is not spread=node.labels.NAME");
 
-    /// <summary>Only whether there is an operator: what it may be used for is the scheduler's knowledge.</summary>
+    /// <summary>Only checks that there is an operator. The managers validate the rest.</summary>
     public static string ParseConstraint(string text) =>
         ConstraintOperators.Any(sign => text.Contains(sign, StringComparison.Ordinal))
             ? text

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Syntax;
 
-/// <summary>A moment: <c>10m</c> ago, <c>2026-11-20T17:00:00Z</c>, or Unix seconds.</summary>
+/// <summary>Parses a time: <c>10m</c> (ago), <c>2026-11-20T17:00:00Z</c>, or Unix seconds.</summary>
 public static class TimeSyntax
 {
     private static readonly string[] Formats =
@@ -10,7 +10,7 @@ public static class TimeSyntax
         "yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK", "yyyy-MM-dd'T'HHK", "yyyy-MM-ddK",
     ];
 
-    /// <summary>Seconds and nanoseconds as the API wants them.</summary>
+    /// <summary>Returns the API's format: Unix seconds with an optional fraction.</summary>
     public static string ParseSince(string text, DateTimeOffset now)
     {
         if (text.Length > 0 && text.AsSpan().IndexOfAnyExcept(DecimalText.Characters) < 0

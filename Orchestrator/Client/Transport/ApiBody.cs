@@ -3,7 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>What a request carries.</summary>
+/// <summary>A request body.</summary>
 /// <param name="Json">UTF-8</param>
 public sealed record ApiBody(byte[] Json)
 {

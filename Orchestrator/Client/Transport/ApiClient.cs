@@ -25,7 +25,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
 
     private HttpMessageInvoker Http => _http.Value;
 
-    /// <summary>For one request, its answer included; a join may use it up.</summary>
+    /// <summary>Covers one request and its response. A join may take that long.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>Receives each warning of a <see cref="WarningHeader"/>, before the request completes.</summary>
@@ -41,7 +41,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         var request = new HttpRequestMessage(HttpMethod.Get, Url(path));
         if (registryAuth is not null)
             request.Headers.Add(RegistryHeader, registryAuth);
-        // A short command spends most of its time loading the HTTP client and the contract's metadata: side by side.
+        // Loading the HTTP client and the JSON metadata dominates a short command, so both load in parallel.
         var answer = SendAsync(request, ct);
         var type = contract();
         return Read(await answer, type);
@@ -58,7 +58,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         (JsonNode, string?) Fetch(CancellationToken token)
         {
             using var response = Http.Send(request, token);
-            var body = response.IsSuccessStatusCode ? ReadBody(response, token) : throw Refusal(response, token);
+            var body = response.IsSuccessStatusCode ? ReadBody(response, token) : throw ErrorOf(response, token);
             try
             {
                 return (JsonNode.Parse(body.Span) ?? throw new JsonException("null"),
@@ -66,7 +66,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
             }
             catch (JsonException e)
             {
-                throw NotUnderstood(e);
+                throw ParseError(e);
             }
         }
     }
@@ -83,7 +83,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         }
         catch (JsonException e)
         {
-            throw NotUnderstood(e);
+            throw ParseError(e);
         }
     }
 
@@ -101,7 +101,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     public async Task DeleteAsync(string path, CancellationToken ct) =>
         await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), ct);
 
-    /// <summary>An answer without an end: only its head is subject to the timeout.</summary>
+    /// <summary>For a streaming response. The timeout applies only until the headers arrive.</summary>
     public async Task<Stream> StreamAsync(string path, CancellationToken ct)
     {
         using var timeout = new Deadline(Timeout, clock, ct);
@@ -110,10 +110,10 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
         if (response.IsSuccessStatusCode)
             return await response.Content.ReadAsStreamAsync(ct);
-        throw await GuardAsync(token => OnThreadAsync(() => Refusal(response, token), token), timeout.Token, ct);
+        throw await GuardAsync(token => OnThreadAsync(() => ErrorOf(response, token), token), timeout.Token, ct);
     }
 
-    /// <summary>The answer's bytes go to the target as they come.</summary>
+    /// <summary>Streams the response body to the target.</summary>
     public async Task DownloadAsync(string path, ApiBody body, Stream target, CancellationToken ct)
     {
         using var timeout = new Deadline(Timeout, clock, ct);
@@ -122,7 +122,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
             {
                 using var response = await Http.SendAsync(Post(path, body), token);
                 if (!response.IsSuccessStatusCode)
-                    throw await OnThreadAsync(() => Refusal(response, token), token);
+                    throw await OnThreadAsync(() => ErrorOf(response, token), token);
                 await response.Content.CopyToAsync(target, token);
                 return true;
             },
@@ -133,7 +133,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     public async Task<T> UploadAsync<T>(string path, HttpContent body, JsonTypeInfo<T> type, CancellationToken ct)
     {
         using var request = new HttpRequestMessage(HttpMethod.Post, Url(path)) { Content = body };
-        // A refusal during the upload would only show as a broken connection.
+        // Otherwise a rejection during the upload would only show as a broken connection.
         request.Headers.ExpectContinue = true;
         return Read(await SendAsync(request, ct), type);
     }
@@ -153,7 +153,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         using var timeout = new Deadline(Timeout, clock, ct);
         var response = await GuardAsync(token => Http.SendAsync(request, token), timeout.Token, ct);
         if (response.StatusCode != HttpStatusCode.SwitchingProtocols)
-            throw await GuardAsync(token => OnThreadAsync(() => Refusal(response, token), token), timeout.Token, ct);
+            throw await GuardAsync(token => OnThreadAsync(() => ErrorOf(response, token), token), timeout.Token, ct);
         return WebSocket.CreateFromStream(
             await response.Content.ReadAsStreamAsync(ct), isServer: false, protocol, keepAliveInterval: TimeSpan.Zero);
     }
@@ -176,16 +176,14 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return request;
     }
 
-    /// <summary>
-    /// On a thread that may wait: the HTTP client's synchronous way loads less, and loading is most of a short command.
-    /// </summary>
+    /// <summary>Sends synchronously on a pool thread. That path loads less code, which speeds up startup.</summary>
     private async Task<ReadOnlyMemory<byte>> SendAsync(HttpRequestMessage request, CancellationToken ct)
     {
         using var timeout = new Deadline(Timeout, clock, ct);
         return await GuardAsync(token => OnThreadAsync(() => Send(request, token), token), timeout.Token, ct);
     }
 
-    /// <summary>A body that does not come holds its thread, and the command does not wait for it.</summary>
+    /// <summary>A stalled response blocks its thread, but cancellation does not wait for that thread.</summary>
     private static Task<T> OnThreadAsync<T>(Func<T> work, CancellationToken ct) => Task.Run(work, ct).WaitAsync(ct);
 
     private ReadOnlyMemory<byte> Send(HttpRequestMessage request, CancellationToken ct)
@@ -194,10 +192,10 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         if (response.Headers.TryGetValues(WarningHeader.Name, out var lines))
             foreach (var warning in WarningHeader.Decode(lines))
                 OnWarning?.Invoke(warning);
-        return response.IsSuccessStatusCode ? ReadBody(response, ct) : throw Refusal(response, ct);
+        return response.IsSuccessStatusCode ? ReadBody(response, ct) : throw ErrorOf(response, ct);
     }
 
-    private CliException Refusal(HttpResponseMessage response, CancellationToken ct)
+    private CliException ErrorOf(HttpResponseMessage response, CancellationToken ct)
     {
         var error = ApiErrors.From(response.StatusCode, ReadBody(response, ct).Span, $"at {address}", address.Target);
         return address.Namespace is not null && LegacyErrors.IsUnknownRoute(error)
@@ -218,7 +216,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         }
     }
 
-    /// <returns>null: none of the client's</returns>
+    /// <returns>null if the exception is not a transport error</returns>
     private CliException? Explain(Exception error, CancellationToken caller) => error switch
     {
         OperationCanceledException { InnerException: TimeoutException } => ApiConnection.NotAccepting(address),
@@ -253,11 +251,11 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         }
         catch (JsonException e)
         {
-            throw NotUnderstood(e);
+            throw ParseError(e);
         }
     }
 
-    private CliException NotUnderstood(JsonException error) => new(
+    private CliException ParseError(JsonException error) => new(
         ExitCode.Failed,
         "cannot parse the daemon's response",
         $"at {address}: {error.Message}",

@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary>Opens connections; says in plain words why it cannot.</summary>
+/// <summary>Opens connections to the daemon, and turns connection failures into readable errors.</summary>
 internal static class ApiConnection
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
@@ -141,7 +141,7 @@ internal static class ApiConnection
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            // Of a daemon that accepts nobody any more.
+            // Limits the connect call if the daemon has stopped accepting connections.
             socket.SendTimeout = (int)ConnectTimeout.TotalMilliseconds;
             socket.Connect(new UnixDomainSocketEndPoint(path));
             socket.SendTimeout = 0;
@@ -154,7 +154,7 @@ internal static class ApiConnection
         }
     }
 
-    /// <param name="error">what sending threw</param>
+    /// <param name="error">the exception from sending the request</param>
     public static CliException Explain(ApiAddress address, Exception error)
     {
         if (address.Transport is not null && error is not TimeoutException)
@@ -173,7 +173,7 @@ internal static class ApiConnection
                 or SocketError.NetworkUnreachable or SocketError.HostUnreachable =>
                     NotRunning(address, ReasonOf(address, cause)),
             SocketError.WouldBlock => NotAccepting(address),
-            _ when cause is null && error is TimeoutException => Silent(address, error.Message),
+            _ when cause is null && error is TimeoutException => Unresponsive(address, error.Message),
             _ when address.IsTcp => CliException.Transient(
                 ExitCode.Unreachable, "the daemon closed the connection", $"at {address}: {(cause ?? error).Message}",
                 "If this port uses TLS, import a context, or set SWARMNET_CA_CERT and SWARMNET_TOKEN."),
@@ -181,14 +181,14 @@ internal static class ApiConnection
         };
     }
 
-    /// <summary>It is there, and takes no connection.</summary>
+    /// <summary>The daemon's socket exists, but accepts no connections.</summary>
     public static CliException NotAccepting(ApiAddress address) =>
-        Silent(address, $"the daemon accepted no connection within {ConnectTimeout.TotalSeconds:0} seconds");
+        Unresponsive(address, $"the daemon accepted no connection within {ConnectTimeout.TotalSeconds:0} seconds");
 
-    private static CliException Silent(ApiAddress address, string what) => CliException.Transient(
+    private static CliException Unresponsive(ApiAddress address, string what) => CliException.Transient(
         ExitCode.NotConverged, what, $"at {address}", "Check the daemon's log: journalctl -u swarmnet");
 
-    /// <summary>A missing socket file comes as "cannot assign requested address".</summary>
+    /// <summary>The runtime reports a missing socket file as "cannot assign requested address".</summary>
     private static string ReasonOf(ApiAddress address, SocketException cause) =>
         address.SocketPath is not null && cause.SocketErrorCode == SocketError.AddressNotAvailable ? "no such socket"
             : cause.Message;

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Transport;
 
-/// <summary>Cancels with the caller's token or when the time is over, whichever is first.</summary>
+/// <summary>Cancels with the caller's token or on timeout, whichever comes first.</summary>
 internal sealed class Deadline : IDisposable
 {
     private readonly CancellationTokenSource _timer;

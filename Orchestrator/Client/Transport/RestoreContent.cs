@@ -18,7 +18,7 @@ internal sealed class RestoreContent(Stream backup, RestoreRequestDto request) :
         backup.CopyTo(stream);
     }
 
-    /// <summary>Must be there; a client that waits asks for the other.</summary>
+    /// <summary>A required override. The client sends synchronously, which uses the other method.</summary>
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context)
     {
         SerializeToStream(stream, context, CancellationToken.None);

@@ -3,7 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>The cluster. <see cref="JoinTokens"/> is null where the answer must not show them (info).</summary>
+/// <summary>The cluster. <see cref="JoinTokens"/> is null in responses that must not reveal them (info).</summary>
 public sealed record SwarmDto
 {
     [JsonPropertyName("ID")]
@@ -35,7 +35,7 @@ public sealed record SwarmDto
     public JoinTokensDto? JoinTokens { get; set; }
 }
 
-/// <summary>Secrets: they let a host into the cluster.</summary>
+/// <summary>The secret tokens with which a host joins the cluster.</summary>
 public sealed record JoinTokensDto
 {
     public string Worker { get; set; } = "";
@@ -81,7 +81,7 @@ public sealed record SwarmJoinDto
     public string? Availability { get; set; }
 }
 
-/// <summary>Asks to unlock, and answers which key does; "" = no lock.</summary>
+/// <summary>The unlock key, in an unlock request or in a response; "" if autolock is off.</summary>
 public sealed record UnlockKeyDto
 {
     [JsonIgnore(Condition = Never)]

@@ -4,7 +4,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Settings of the cluster; in requests 0 and absence mean: keep, or the default.</summary>
+/// <summary>The cluster settings. In a request, 0 or an absent field keeps the current or default value.</summary>
 public sealed record SwarmSpecDto
 {
     /// <summary>Always <c>default</c>.</summary>
@@ -66,15 +66,15 @@ public sealed record CaConfigDto
     [JsonIgnore(Condition = WhenWritingDefault)]
     public long NodeCertExpiry { get; set; }
 
-    /// <summary>Known only to be refused.</summary>
+    /// <summary>Not supported: a request that sets it is rejected.</summary>
     [JsonPropertyName("ExternalCAs")]
     public IReadOnlyList<JsonElement>? ExternalCas { get; set; }
 
-    /// <summary>Write-only: never in an answer.</summary>
+    /// <summary>Write-only: never returned.</summary>
     [JsonPropertyName("SigningCACert")]
     public string? SigningCaCert { get; set; }
 
-    /// <summary>A secret, write-only: never in an answer.</summary>
+    /// <summary>A secret. Write-only: never returned.</summary>
     [JsonPropertyName("SigningCAKey")]
     public string? SigningCaKey { get; set; }
 

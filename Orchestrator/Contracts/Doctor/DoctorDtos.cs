@@ -2,28 +2,28 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>One thing that was looked at on a host.</summary>
+/// <summary>The result of one diagnostic check on a host.</summary>
 public sealed record FindingDto
 {
     /// <summary><c>ok</c>, <c>warn</c> or <c>error</c>.</summary>
     public string Severity { get; set; } = "ok";
 
-    /// <summary>One word for what was looked at.</summary>
+    /// <summary>The one-word name of the check.</summary>
     public string Check { get; set; } = "";
 
     public string What { get; set; } = "";
 
-    /// <summary>What it leads to; null when all is well.</summary>
+    /// <summary>The consequence of the problem; null if the check passed.</summary>
     public string? Why { get; set; }
 
-    /// <summary>What to do; null when all is well.</summary>
+    /// <summary>The suggested fix; null if the check passed.</summary>
     public string? Fix { get; set; }
 
     /// <summary>Set for a problem of the cluster: <c>KIND/SUBJECT</c>, as in its events.</summary>
     public string? Problem { get; set; }
 }
 
-/// <summary>Something in the cluster that needs a person.</summary>
+/// <summary>A cluster problem that needs an operator's attention.</summary>
 public sealed record ProblemDto
 {
     /// <summary><c>KIND/SUBJECT</c>; the same for as long as the problem lasts.</summary>

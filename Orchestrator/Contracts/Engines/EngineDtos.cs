@@ -2,12 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Something happened to an object of the cluster.</summary>
+/// <summary>An event about a cluster object.</summary>
 public sealed record EventDto
 {
     public string Type { get; set; } = "";
 
-    /// <summary><c>create</c>, <c>update</c>, <c>remove</c>; of a task the state that it came to.</summary>
+    /// <summary><c>create</c>, <c>update</c> or <c>remove</c>; for a task, its new state.</summary>
     public string Action { get; set; } = "";
 
     public EventActorDto Actor { get; set; } = new();
@@ -23,7 +23,7 @@ public sealed record EventDto
     [JsonPropertyName("timeNano")]
     public long TimeNano { get; set; }
 
-    /// <summary>Among all events, <c>48123-0</c>. With <c>after</c> any manager goes on behind it.</summary>
+    /// <summary>The event's cursor, such as <c>48123-0</c>. Pass it as <c>after</c> to resume on any manager.</summary>
     [JsonPropertyName("place")]
     public string? Place { get; set; }
 }
@@ -36,7 +36,7 @@ public sealed record EventActorDto
     public IReadOnlyDictionary<string, string> Attributes { get; set; } = ImmutableDictionary<string, string>.Empty;
 }
 
-/// <summary>How much a daemon writes to its log: <c>info,agents=debug</c>.</summary>
+/// <summary>A daemon's log level, such as <c>info,agents=debug</c>.</summary>
 public sealed record LogLevelDto
 {
     public string Level { get; set; } = "";

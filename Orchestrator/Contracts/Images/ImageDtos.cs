@@ -3,7 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>What a registry has under an image's name.</summary>
+/// <summary>An image's descriptor and platforms, as its registry reports them.</summary>
 public sealed record DistributionDto
 {
     public DescriptorDto Descriptor { get; set; } = new();
@@ -26,7 +26,7 @@ public sealed record DescriptorDto
     public long Size { get; set; }
 }
 
-/// <summary>In the words of images: <c>amd64</c>, <c>linux</c>, <c>v7</c>.</summary>
+/// <summary>A platform in OCI terms, such as <c>amd64</c>, <c>linux</c>, <c>v7</c>.</summary>
 public sealed record ImagePlatformDto
 {
     [JsonPropertyName("architecture")]
@@ -43,6 +43,6 @@ public sealed record LoginResponseDto
 {
     public string Status { get; set; } = "";
 
-    /// <summary>Empty: user and password are to be kept.</summary>
+    /// <summary>If empty, the client stores the username and password instead.</summary>
     public string IdentityToken { get; set; } = "";
 }

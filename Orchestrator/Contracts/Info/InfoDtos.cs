@@ -3,7 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>What <c>docker info</c> shows, as far as it exists here.</summary>
+/// <summary>The supported fields of <c>docker info</c>.</summary>
 public sealed record InfoDto
 {
     [JsonPropertyName("ID")]
@@ -111,7 +111,7 @@ public sealed record InfoPluginsDto
     public IReadOnlyList<string> Log { get; set; } = [];
 }
 
-/// <summary>This node's part in the cluster.</summary>
+/// <summary>This node's cluster membership.</summary>
 public sealed record SwarmInfoDto
 {
     [JsonPropertyName("NodeID")]
@@ -138,22 +138,22 @@ public sealed record SwarmInfoDto
 
     public SwarmDto? Cluster { get; set; }
 
-    /// <summary>Of managers only. Docker has no such thing, and its clients skip it.</summary>
+    /// <summary>Managers only. Not in Docker, whose clients ignore it.</summary>
     public QuorumDto? Quorum { get; set; }
 }
 
-/// <summary>How much the managers' group can lose, as this manager sees it.</summary>
+/// <summary>The status of the Raft quorum, as this manager sees it.</summary>
 public sealed record QuorumDto
 {
     public int Voters { get; set; }
 
-    /// <summary>Of the voters.</summary>
+    /// <summary>The number of reachable voters.</summary>
     public int Reachable { get; set; }
 
-    /// <summary>Managers that are not complete yet and have no vote.</summary>
+    /// <summary>The number of non-voting managers that are still catching up.</summary>
     public int Learners { get; set; }
 
-    /// <summary>How many more voters may fail; negative: as many are missing.</summary>
+    /// <summary>How many more voters may fail. If negative, that many are missing for a quorum.</summary>
     public int Margin { get; set; }
 }
 

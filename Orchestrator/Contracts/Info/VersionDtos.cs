@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>What <c>docker version</c> shows of the server.</summary>
+/// <summary>The server section of <c>docker version</c>.</summary>
 public sealed record EngineVersionDto
 {
     public EnginePlatformDto Platform { get; set; } = new();

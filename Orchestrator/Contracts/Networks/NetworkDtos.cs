@@ -3,7 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>A network. Lists leave out who is on it.</summary>
+/// <summary>A network. List responses omit what is attached to it.</summary>
 public sealed record NetworkDto
 {
     public string Name { get; set; } = "";
@@ -36,7 +36,7 @@ public sealed record NetworkDto
 
     public bool ConfigOnly { get; set; }
 
-    /// <summary>Containers on this node, by id; null where nobody looked.</summary>
+    /// <summary>The attached containers on this node, by ID; null if the response does not list them.</summary>
     [JsonIgnore(Condition = Never)]
     public IReadOnlyDictionary<string, NetworkContainerDto>? Containers { get; set; }
 
@@ -46,10 +46,10 @@ public sealed record NetworkDto
     [JsonIgnore(Condition = Never)]
     public IReadOnlyDictionary<string, string>? Labels { get; set; }
 
-    /// <summary>The other namespaces that may use it; shown only in its own.</summary>
+    /// <summary>The other namespaces that may use the network; shown only in the owning namespace.</summary>
     public IReadOnlyList<string>? SharedWith { get; set; }
 
-    /// <summary>The namespace that it belongs to; shown only in the others.</summary>
+    /// <summary>The owning namespace; shown only in other namespaces.</summary>
     public string? SharedBy { get; set; }
 
     /// <summary>Nodes that have tasks on it.</summary>
@@ -59,7 +59,7 @@ public sealed record NetworkDto
     public IReadOnlyDictionary<string, NetworkServiceDto>? Services { get; set; }
 }
 
-/// <summary>Where the addresses of a network come from.</summary>
+/// <summary>A network's IP address management (IPAM) settings.</summary>
 public sealed record IpamDto
 {
     [JsonIgnore(Condition = Never)]
@@ -77,17 +77,17 @@ public sealed record IpamPoolDto
     /// <summary><c>10.0.1.0/24</c></summary>
     public string? Subnet { get; set; }
 
-    /// <summary>A part of the subnet; only addresses of it are given out.</summary>
+    /// <summary>The part of the subnet from which addresses are allocated.</summary>
     [JsonPropertyName("IPRange")]
     public string? IpRange { get; set; }
 
     public string? Gateway { get; set; }
 
-    /// <summary>Addresses that are given to nobody, by a name for each.</summary>
+    /// <summary>Reserved addresses that are never allocated, by name.</summary>
     public IReadOnlyDictionary<string, string>? AuxiliaryAddresses { get; set; }
 }
 
-/// <summary>A network of each node's engine that holds the settings; <c>""</c> = none.</summary>
+/// <summary>The node-local network that provides the configuration; <c>""</c> for none.</summary>
 public sealed record ConfigFromDto
 {
     [JsonIgnore(Condition = Never)]
@@ -103,7 +103,7 @@ public sealed record NetworkContainerDto
 
     public string MacAddress { get; set; } = "";
 
-    /// <summary>Address and prefix length, <c>10.0.1.7/24</c>; empty = none, as the other.</summary>
+    /// <summary>Address and prefix length, <c>10.0.1.7/24</c>. Either address is empty if there is none.</summary>
     [JsonPropertyName("IPv4Address")]
     public string Ipv4Address { get; set; } = "";
 
@@ -119,10 +119,10 @@ public sealed record PeerDto
     public string Ip { get; set; } = "";
 }
 
-/// <summary>A service as those on the network see it.</summary>
+/// <summary>A service's virtual IP, ports and tasks on a network.</summary>
 public sealed record NetworkServiceDto
 {
-    /// <summary>Virtual address; empty where the name stands for the tasks themselves.</summary>
+    /// <summary>The virtual IP; empty if the service name resolves directly to the tasks.</summary>
     [JsonPropertyName("VIP")]
     public string VirtualIp { get; set; } = "";
 
@@ -146,7 +146,7 @@ public sealed record NetworkTaskDto
     [JsonPropertyName("EndpointIP")]
     public string EndpointIp { get; set; } = "";
 
-    /// <summary><c>Host IP</c>: the address of its node.</summary>
+    /// <summary><c>Host IP</c> is the address of the task's node.</summary>
     public IReadOnlyDictionary<string, string>? Info { get; set; }
 }
 
@@ -157,10 +157,10 @@ public sealed record NetworkCreateDto
     /// <summary><c>overlay</c>, or a driver of each node's engine.</summary>
     public string? Driver { get; set; }
 
-    /// <summary><c>swarm</c>, <c>local</c> or empty: as the driver has it.</summary>
+    /// <summary><c>swarm</c> or <c>local</c>; empty selects the driver's default.</summary>
     public string? Scope { get; set; }
 
-    /// <summary>Absent = yes.</summary>
+    /// <summary>Defaults to true.</summary>
     [JsonPropertyName("EnableIPv4")]
     public bool? EnableIpv4 { get; set; }
 
@@ -176,7 +176,7 @@ public sealed record NetworkCreateDto
 
     public bool Ingress { get; set; }
 
-    /// <summary>Known only to be refused.</summary>
+    /// <summary>Not supported: a request that sets it is rejected.</summary>
     public bool ConfigOnly { get; set; }
 
     public ConfigFromDto? ConfigFrom { get; set; }
@@ -190,7 +190,7 @@ public sealed record NetworkCreateResponseDto
 {
     public string Id { get; set; } = "";
 
-    /// <summary>Empty when there is nothing to say.</summary>
+    /// <summary>Empty if there is no warning.</summary>
     public string Warning { get; set; } = "";
 }
 
@@ -201,7 +201,7 @@ public sealed record NetworkPruneResponseDto
     public IReadOnlyList<string>? NetworksDeleted { get; set; }
 }
 
-/// <summary>A network that a task is on, with its addresses there.</summary>
+/// <summary>A task's attachment to a network, with its addresses.</summary>
 public sealed record TaskNetworkDto
 {
     public StoredNetworkDto Network { get; set; } = new();
@@ -210,8 +210,7 @@ public sealed record TaskNetworkDto
     public IReadOnlyList<string>? Addresses { get; set; }
 }
 
-/// <summary>A network as the cluster's other objects are shown, which is another shape than that of its own endpoint.
-/// </summary>
+/// <summary>A network as embedded in other objects. The network endpoints return a different shape.</summary>
 public sealed record StoredNetworkDto
 {
     [JsonPropertyName("ID")]

@@ -31,7 +31,7 @@ public sealed record NodeSpecDto
     [JsonIgnore(Condition = Never)]
     public IReadOnlyDictionary<string, string>? Labels { get; set; }
 
-    /// <summary><c>worker</c> or <c>manager</c>; the wanted role.</summary>
+    /// <summary>The desired role: <c>worker</c> or <c>manager</c>.</summary>
     public string? Role { get; set; }
 
     /// <summary><c>active</c>, <c>pause</c>, <c>drain</c>.</summary>
@@ -103,6 +103,6 @@ public sealed record ManagerStatusDto
     /// <summary><c>ip:port</c>; the join command prints it.</summary>
     public string? Addr { get; set; }
 
-    /// <summary>Why it cannot be reached. Docker has no such thing.</summary>
+    /// <summary>Not in Docker: why the manager is unreachable.</summary>
     public string? Problem { get; set; }
 }

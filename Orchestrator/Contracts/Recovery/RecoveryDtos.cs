@@ -3,17 +3,17 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Asks for a backup.</summary>
+/// <summary>A request for a cluster backup.</summary>
 public sealed record BackupRequestDto
 {
-    /// <summary>A secret: what the backup is encrypted with.</summary>
+    /// <summary>The secret passphrase that encrypts the backup.</summary>
     public string? Passphrase { get; set; }
 }
 
-/// <summary>Comes before the file itself, see <c>RestoreRequestReader</c>.</summary>
+/// <summary>Precedes the backup file in the request body; see <c>RestoreRequestReader</c>.</summary>
 public sealed record RestoreRequestDto
 {
-    /// <summary>A secret.</summary>
+    /// <summary>The backup's secret passphrase.</summary>
     public string? Passphrase { get; set; }
 
     public string? ListenAddr { get; set; }
@@ -23,17 +23,17 @@ public sealed record RestoreRequestDto
 
 public sealed record RestoreResponseDto
 {
-    /// <summary>This host in the cluster now.</summary>
+    /// <summary>This host's node ID in the restored cluster.</summary>
     [JsonPropertyName("NodeID")]
     public string NodeId { get; set; } = "";
 
-    /// <summary>When the backup was made: what came later is lost.</summary>
+    /// <summary>When the backup was taken. Later changes are lost.</summary>
     public DateTimeOffset TakenAt { get; set; }
 
     [JsonIgnore(Condition = Never)]
     public int Services { get; set; }
 
-    /// <summary>Nodes that were managers and are workers now.</summary>
+    /// <summary>The number of managers that were demoted to workers.</summary>
     [JsonIgnore(Condition = Never)]
     public int FormerManagers { get; set; }
 

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>What would become of the next task of a service.</summary>
+/// <summary>Explains a service's failing and pending tasks, and where its next task would be placed.</summary>
 public sealed record ServiceExplanationDto
 {
     [JsonPropertyName("ServiceID")]
@@ -10,22 +10,21 @@ public sealed record ServiceExplanationDto
 
     public string Name { get; set; } = "";
 
-    /// <summary>Tasks of the revision that is explained that have no node.</summary>
+    /// <summary>The number of pending tasks of the explained revision.</summary>
     public int Waiting { get; set; }
 
-    /// <summary>When the oldest of them was made.</summary>
+    /// <summary>When the oldest pending task was created.</summary>
     public DateTimeOffset? WaitingSince { get; set; }
 
-    /// <summary>What the oldest of them says of itself; null before it was tried.</summary>
+    /// <summary>The error of the oldest pending task; null before its first scheduling attempt.</summary>
     public string? Err { get; set; }
 
     public PlacementDecisionDto Next { get; set; } = new();
 
-    /// <summary>Those that failed most often, of its tasks that have failed and have not run well since; null when all
-    /// do.</summary>
+    /// <summary>The most often failed of the tasks that have not recovered yet; null if there are none.</summary>
     public IReadOnlyList<FailingTaskDto>? Failing { get; set; }
 
-    /// <summary>All of them.</summary>
+    /// <summary>The total number of failing tasks.</summary>
     public int FailingTasks { get; set; }
 
     /// <summary>The first tasks that get no connections because of an error; null when there is none.</summary>
@@ -33,8 +32,7 @@ public sealed record ServiceExplanationDto
 
     public int UnreadyTasks { get; set; }
 
-    /// <summary>Nodes on which a port that is published on every node does not lead to it; null when there is none.
-    /// </summary>
+    /// <summary>Nodes on which a routing mesh port does not reach the service; null if there are none.</summary>
     public IReadOnlyList<ClosedPortsDto>? Closed { get; set; }
 
     /// <summary>Null if it has none.</summary>
@@ -49,27 +47,27 @@ public sealed record ServiceExplanationDto
 
 public sealed record FailingTaskDto
 {
-    /// <summary>The last that failed; null when it is kept no more.</summary>
+    /// <summary>The last failed task; null if it is no longer in the task history.</summary>
     [JsonPropertyName("TaskID")]
     public string? TaskId { get; set; }
 
     /// <summary><c>web.2</c></summary>
     public string Name { get; set; } = "";
 
-    /// <summary>Of the task that is there now.</summary>
+    /// <summary>The state of the slot's current task.</summary>
     public string State { get; set; } = "";
 
-    /// <summary>In a row.</summary>
+    /// <summary>The number of consecutive failures.</summary>
     public int Times { get; set; }
 
-    /// <summary>When it failed last.</summary>
+    /// <summary>The time of the last failure.</summary>
     public DateTimeOffset? Since { get; set; }
 
     public string? Node { get; set; }
 
     public string? Err { get; set; }
 
-    /// <summary>When the next may start, or was allowed to; null when no other follows by itself.</summary>
+    /// <summary>The earliest start of the replacement, possibly past; null if there is no automatic restart.</summary>
     public DateTimeOffset? Again { get; set; }
 }
 
@@ -87,7 +85,7 @@ public sealed record ClosedPortsDto
 
     public string Name { get; set; } = "";
 
-    /// <summary>What the node says: <c>tcp/80 nginx (812)</c>, or why it can carry no networks.</summary>
+    /// <summary>The port conflict, such as <c>tcp/80 nginx (812)</c>, or why the node supports no networks.</summary>
     public string Why { get; set; } = "";
 }
 
@@ -106,17 +104,17 @@ public sealed record TaskExplanationDto
 
     public string? Err { get; set; }
 
-    /// <summary>Its own node, and whether that would take it again; null as long as it has none.</summary>
+    /// <summary>The task's node, and whether that node is still eligible; null until the task is assigned.</summary>
     public NodeVerdictDto? Node { get; set; }
 
-    /// <summary>Of a task that waits for a node.</summary>
+    /// <summary>The placement decision for a pending task.</summary>
     public PlacementDecisionDto? Next { get; set; }
 
-    /// <summary>When it, or who had its place before, has failed; null once it runs well.</summary>
+    /// <summary>Set if the task or its predecessor in the slot has failed; null once it runs stably.</summary>
     public FailingTaskDto? Failing { get; set; }
 }
 
-/// <summary>What a node holds, and what it would take of that which waits.</summary>
+/// <summary>Explains a node's reservations, and which pending tasks it could accept.</summary>
 public sealed record NodeExplanationDto
 {
     [JsonPropertyName("NodeID")]
@@ -135,29 +133,29 @@ public sealed record NodeExplanationDto
 
     public NodeResourcesDto Reserved { get; set; } = new();
 
-    /// <summary>What may be promised there.</summary>
+    /// <summary>The resources that can be reserved on the node.</summary>
     public NodeResourcesDto Capacity { get; set; } = new();
 
-    /// <summary>Null: an older manager, which does not say it.</summary>
+    /// <summary>Null from an older manager.</summary>
     public NodeNetworksDto? Networks { get; set; }
 
-    /// <summary>Who waits longest comes first.</summary>
+    /// <summary>Services with pending tasks, the longest waiting first.</summary>
     public IReadOnlyList<WaitingServiceDto> Waiting { get; set; } = [];
 
-    /// <summary>Services that wait and are not among those.</summary>
+    /// <summary>The number of further services with pending tasks that are not listed.</summary>
     public int LeftOut { get; set; }
 }
 
-/// <summary>What a node says of the cluster's networks.</summary>
+/// <summary>A node's support for cluster networks.</summary>
 public sealed record NodeNetworksDto
 {
-    /// <summary>Why it carries none; null when it does.</summary>
+    /// <summary>Why the node does not support cluster networks; null if it does.</summary>
     public string? Err { get; set; }
 
-    /// <summary>Its traffic with other nodes that can do so too goes encrypted.</summary>
+    /// <summary>The node encrypts its traffic with other nodes that also support encryption.</summary>
     public bool Encrypts { get; set; }
 
-    /// <summary>Published ports that lead to no task there, each with why: <c>tcp/80 nginx (812)</c>.</summary>
+    /// <summary>Published ports that reach no task here, each with the cause: <c>tcp/80 nginx (812)</c>.</summary>
     public IReadOnlyList<string>? ClosedPorts { get; set; }
 }
 
@@ -175,23 +173,21 @@ public sealed record WaitingServiceDto
     public NodeVerdictDto Verdict { get; set; } = new();
 }
 
-/// <summary>Where the tasks of a service would go that is not there yet.</summary>
+/// <summary>A dry run of the placement of a new service's tasks.</summary>
 public sealed record PlacementPlanDto
 {
-    /// <summary>How many were looked at: all, or as many as the limit is.</summary>
+    /// <summary>The number of simulated tasks: all of them, up to a limit.</summary>
     public int Tasks { get; set; }
 
-    /// <summary>How many of these fit.</summary>
+    /// <summary>The number of simulated tasks that can be placed.</summary>
     public int Placed { get; set; }
 
     public IReadOnlyList<PlannedNodeDto> Nodes { get; set; } = [];
 
-    /// <summary>Of the first task that fits nowhere, after all others; of the very first one when all fit.</summary>
+    /// <summary>For the first task that fits nowhere once the others are placed; if all fit, for the first.</summary>
     public PlacementDecisionDto Next { get; set; } = new();
 
-    /// <summary>
-    /// Of those that fit nowhere: what would be pushed out at once, each for one of them; null when nothing would.
-    /// </summary>
+    /// <summary>The immediate preemptions, one entry per otherwise unschedulable task; null if none.</summary>
     public IReadOnlyList<PushedOutDto>? PushedOut { get; set; }
 
     public IReadOnlyList<string>? Warnings { get; set; }
@@ -218,25 +214,25 @@ public sealed record PlannedNodeDto
     public int Tasks { get; set; }
 }
 
-/// <summary>What the scheduler would do with one task now, and why.</summary>
+/// <summary>Where the scheduler would place one task now, and why.</summary>
 public sealed record PlacementDecisionDto
 {
     /// <summary><c>spread</c>, <c>binpack</c>, <c>random</c> or <c>usage</c>.</summary>
     public string Strategy { get; set; } = "";
 
-    /// <summary>What is spread over before nodes, outermost first.</summary>
+    /// <summary>The spread preferences, which apply before individual nodes are compared; outermost first.</summary>
     public IReadOnlyList<string>? SpreadOver { get; set; }
 
     /// <summary>Only with the usage strategy, for a service that has samples.</summary>
     public UsualTaskUsageDto? TaskUsage { get; set; }
 
-    /// <summary>Of the cluster.</summary>
+    /// <summary>The number of nodes in the cluster.</summary>
     public int Nodes { get; set; }
 
-    /// <summary>How many would take it.</summary>
+    /// <summary>The number of eligible nodes.</summary>
     public int Fitting { get; set; }
 
-    /// <summary>So many of the best are as likely as each other.</summary>
+    /// <summary>The number of best nodes that are tied, and so equally likely to be chosen.</summary>
     public int Alike { get; set; }
 
     /// <summary>Best first.</summary>
@@ -244,14 +240,14 @@ public sealed record PlacementDecisionDto
 
     public IReadOnlyList<FilterRefusalsDto> Refusals { get; set; } = [];
 
-    /// <summary>Nodes that fit or refuse and are not shown.</summary>
+    /// <summary>The number of eligible or rejected nodes that are not listed.</summary>
     public int LeftOut { get; set; }
 
-    /// <summary>As a waiting task tells it; null when a node fits.</summary>
+    /// <summary>The error that a pending task would show; null if a node is eligible.</summary>
     public string? Reason { get; set; }
 }
 
-/// <summary>Nodes that the same filter refused first.</summary>
+/// <summary>The nodes for which this filter was the first to reject the task.</summary>
 public sealed record FilterRefusalsDto
 {
     public string Filter { get; set; } = "";
@@ -260,7 +256,7 @@ public sealed record FilterRefusalsDto
 
     public string Summary { get; set; } = "";
 
-    /// <summary>What would let it try again, in words.</summary>
+    /// <summary>Describes the changes that trigger another scheduling attempt.</summary>
     public string Wakes { get; set; } = "";
 
     public IReadOnlyList<NodeVerdictDto> Shown { get; set; } = [];
@@ -275,33 +271,33 @@ public sealed record NodeVerdictDto
 
     public bool Fits { get; set; }
 
-    /// <summary>Of a node that fits.</summary>
+    /// <summary>Only for an eligible node.</summary>
     public NodeScoreDto? Score { get; set; }
 
-    /// <summary>The first that refused.</summary>
+    /// <summary>The first filter that rejected the node.</summary>
     public string? Filter { get; set; }
 
-    /// <summary>What was asked for, and what the node has.</summary>
+    /// <summary>What the task requires, and what the node has.</summary>
     public string? Detail { get; set; }
 
-    /// <summary>What would make it fit.</summary>
+    /// <summary>The change that would make the node eligible.</summary>
     public string? Remedy { get; set; }
 }
 
-/// <summary>What nodes are compared by, what weighs most first.</summary>
+/// <summary>The criteria by which nodes are ranked, the most significant first.</summary>
 public sealed record NodeScoreDto
 {
-    /// <summary>Of the service there lately, once they weigh.</summary>
+    /// <summary>The service's recent failures on the node, once there are enough to affect the ranking.</summary>
     public int Failures { get; set; }
 
     public int UnmetWishes { get; set; }
 
-    /// <summary>Tasks of the service in the node's branch, for each that is spread over.</summary>
+    /// <summary>For each spread preference, the number of the service's tasks in the node's group.</summary>
     public IReadOnlyList<int>? TasksInBranches { get; set; }
 
     public int TasksOfService { get; set; }
 
-    /// <summary>Of CPU and memory that it asks for, after placing, added up.</summary>
+    /// <summary>The sum of the reserved percentages after placement, for CPU and memory if requested.</summary>
     public double ReservedPercent { get; set; }
 
     /// <summary>Only with the usage strategy.</summary>

@@ -3,16 +3,16 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Asks for tasks to be moved to where they would be placed now.</summary>
+/// <summary>A request to move tasks to the nodes where they would be placed now.</summary>
 public sealed record RebalanceRequestDto
 {
-    /// <summary>Names or ids; none = all services but those whose data stays behind on their nodes.</summary>
+    /// <summary>Names or IDs. The default is all services except those with node-local data.</summary>
     public IReadOnlyList<string>? Services { get; set; }
 
-    /// <summary>With the moves that are under way; absent = 10.</summary>
+    /// <summary>The maximum number of moves, including those in progress. Default: 10.</summary>
     public int? MaxMoves { get; set; }
 
-    /// <summary>Answers only, and moves nothing.</summary>
+    /// <summary>Returns the moves without performing them.</summary>
     public bool? DryRun { get; set; }
 }
 
@@ -20,10 +20,10 @@ public sealed record RebalanceDto
 {
     public IReadOnlyList<MoveDto> Moves { get; set; } = [];
 
-    /// <summary>Services that were not looked at.</summary>
+    /// <summary>The skipped services.</summary>
     public IReadOnlyList<LeftAloneDto> LeftAlone { get; set; } = [];
 
-    /// <summary>Moves that were begun before.</summary>
+    /// <summary>The number of moves that were already in progress.</summary>
     [JsonIgnore(Condition = Never)]
     public int UnderWay { get; set; }
 
@@ -38,10 +38,10 @@ public sealed record HotNodeDto
     public double LoadPercent { get; set; }
 }
 
-/// <summary>One task that another replaces in its slot, elsewhere.</summary>
+/// <summary>The replacement of a task by a new task in the same slot on another node.</summary>
 public sealed record MoveDto
 {
-    /// <summary>Id.</summary>
+    /// <summary>The task ID.</summary>
     public string Task { get; set; } = "";
 
     public string Service { get; set; } = "";
@@ -49,7 +49,7 @@ public sealed record MoveDto
     [JsonIgnore(Condition = Never)]
     public int Slot { get; set; }
 
-    /// <summary>Host name, as <see cref="To"/>.</summary>
+    /// <summary>A hostname, like <see cref="To"/>.</summary>
     public string From { get; set; } = "";
 
     public string To { get; set; } = "";

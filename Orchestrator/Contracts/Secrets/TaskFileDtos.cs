@@ -20,7 +20,7 @@ public sealed record TaskFileDto
 
 public sealed record TaskFileSpecDto
 {
-    /// <summary>The data of a secret has fewer bytes, and at least one.</summary>
+    /// <summary>The exclusive upper limit of the data's size in bytes. The minimum is one byte.</summary>
     public const int SecretBytes = 512_000;
 
     /// <inheritdoc cref="SecretBytes"/>
@@ -31,13 +31,13 @@ public sealed record TaskFileSpecDto
     [JsonIgnore(Condition = Never)]
     public IReadOnlyDictionary<string, string>? Labels { get; set; }
 
-    /// <summary>As base64. That of a secret is sent, and never shown.</summary>
+    /// <summary>Base64-encoded. A secret's data is write-only.</summary>
     public ReadOnlyMemory<byte>? Data { get; set; }
 
     /// <summary>For a secret without data: the plugin that provides its value to each task.</summary>
     public DriverDto? Driver { get; set; }
 
-    /// <summary>Who fills in the templates in the data: <c>golang</c>, or nobody.</summary>
+    /// <summary>The template driver for the data: <c>golang</c>, or absent for none.</summary>
     public DriverDto? Templating { get; set; }
 }
 
@@ -47,7 +47,7 @@ public sealed record TaskFileCreateResponseDto
     public string Id { get; set; } = "";
 }
 
-/// <summary>What references to secrets and to configs have in common.</summary>
+/// <summary>A reference to a secret or config.</summary>
 public interface INamedFile
 {
     string? Id { get; set; }
@@ -57,8 +57,8 @@ public interface INamedFile
     FileTargetDto? File { get; set; }
 
     /// <summary>
-    /// False: the service stays with this version when there is a newer one. Null for others, and in what clients send
-    /// that do not know it.
+    /// False pins the service to this version. Null in responses if it is not pinned, and in requests from clients
+    /// that do not know the field.
     /// </summary>
     bool? Follow { get; set; }
 }
@@ -113,12 +113,12 @@ public sealed record ConfigReferenceDto : INamedFile
     }
 }
 
-/// <summary>Where and how a task finds the file.</summary>
+/// <summary>The path, owner and mode of the file in a task.</summary>
 public sealed record FileTargetDto
 {
     public string? Name { get; set; }
 
-    /// <summary>Number of the owner.</summary>
+    /// <summary>The owner's numeric user ID.</summary>
     [JsonPropertyName("UID")]
     public string? Uid { get; set; }
 
@@ -139,22 +139,22 @@ public sealed record FileVersionDto
 
     public DateTimeOffset CreatedAt { get; set; }
 
-    /// <summary>It has the name now.</summary>
+    /// <summary>The name currently refers to this version.</summary>
     [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 
-    /// <summary>Tasks that run with it, also those that an update is about to replace.</summary>
+    /// <summary>The number of tasks that run with this version, including those about to be replaced.</summary>
     [JsonIgnore(Condition = Never)]
     public int Running { get; set; }
 
     /// <summary>The stack that deploys it; absent if there is none.</summary>
     public string? Stack { get; set; }
 
-    /// <summary>Which name it.</summary>
+    /// <summary>The services that refer to this version.</summary>
     public IReadOnlyList<FileUserDto> Services { get; set; } = [];
 }
 
-/// <summary>A service that names a version of a secret or config.</summary>
+/// <summary>A service that refers to a version of a secret or config.</summary>
 public sealed record FileUserDto
 {
     public string Name { get; set; } = "";

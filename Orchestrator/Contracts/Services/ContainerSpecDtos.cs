@@ -5,7 +5,7 @@ namespace Orchestrator.Contracts;
 
 public sealed record ContainerSpecDto
 {
-    /// <summary>In place of an address in <see cref="Hosts"/>: the engine puts one of its host there.</summary>
+    /// <summary>A placeholder in <see cref="Hosts"/> that the engine replaces with an address of its host.</summary>
     public const string HostGateway = "host-gateway";
 
     public string? Image { get; set; }
@@ -62,7 +62,7 @@ public sealed record ContainerSpecDto
 
     public IReadOnlyList<ConfigReferenceDto>? Configs { get; set; }
 
-    /// <summary><c>default</c> or empty: there is no other one on Linux.</summary>
+    /// <summary><c>default</c> or empty. Linux has no other isolation mode.</summary>
     public string? Isolation { get; set; }
 
     public IReadOnlyDictionary<string, string>? Sysctls { get; set; }
@@ -77,7 +77,7 @@ public sealed record ContainerSpecDto
     public long OomScoreAdj { get; set; }
 }
 
-/// <summary>Durations in nanoseconds; 0 = as the image says.</summary>
+/// <summary>Durations are in nanoseconds; 0 inherits the image's value.</summary>
 public sealed record HealthcheckDto
 {
     /// <summary><c>NONE</c>, or <c>CMD</c> and arguments, or <c>CMD-SHELL</c> and one line.</summary>

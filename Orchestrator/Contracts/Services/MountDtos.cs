@@ -16,7 +16,7 @@ public sealed record MountDto
     [JsonIgnore(Condition = WhenWritingDefault)]
     public bool ReadOnly { get; set; }
 
-    /// <summary>Taken from clients, and without effect on Linux.</summary>
+    /// <summary>Accepted, but has no effect on Linux.</summary>
     public string? Consistency { get; set; }
 
     public BindOptionsDto? BindOptions { get; set; }
@@ -25,10 +25,10 @@ public sealed record MountDto
 
     public TmpfsOptionsDto? TmpfsOptions { get; set; }
 
-    /// <summary>Known only to be refused.</summary>
+    /// <summary>Not supported: rejected if set.</summary>
     public JsonElement? ImageOptions { get; set; }
 
-    /// <summary>Known only to be refused.</summary>
+    /// <summary>Not supported: rejected if set.</summary>
     public JsonElement? ClusterOptions { get; set; }
 }
 
@@ -70,6 +70,6 @@ public sealed record TmpfsOptionsDto
     [JsonIgnore(Condition = WhenWritingDefault)]
     public uint Mode { get; set; }
 
-    /// <summary>Known only to be refused.</summary>
+    /// <summary>Not supported: rejected if set.</summary>
     public IReadOnlyList<JsonElement>? Options { get; set; }
 }

@@ -3,27 +3,27 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>One state of a service's specification that is kept.</summary>
+/// <summary>A stored revision of a service's spec.</summary>
 public sealed record RevisionDto
 {
     public ulong Number { get; set; }
 
     public DateTimeOffset CreatedAt { get; set; }
 
-    /// <summary>The service is like that now.</summary>
+    /// <summary>Whether this is the service's current revision.</summary>
     [JsonIgnore(Condition = Never)]
     public bool Current { get; set; }
 
     public string Image { get; set; } = "";
 
-    /// <summary>What made it, when that was no person: <c>hook ID</c>.</summary>
+    /// <summary>The source of an automatic change, such as <c>hook ID</c>.</summary>
     public string? MadeBy { get; set; }
 
-    /// <summary>Tasks that run its template.</summary>
+    /// <summary>The number of tasks that run this revision's template.</summary>
     [JsonIgnore(Condition = Never)]
     public int Running { get; set; }
 
-    /// <summary>Against the revision before it; absent for the oldest one that is kept.</summary>
+    /// <summary>Changes from the previous revision; absent for the oldest stored revision.</summary>
     public IReadOnlyList<SpecChangeDto>? Changes { get; set; }
 
     /// <summary>Only for the revision whose number the request gives in <c>spec</c>.</summary>
@@ -36,31 +36,30 @@ public sealed record SpecChangeDto
     /// <summary>As in the specification: <c>TaskTemplate.ContainerSpec.Image</c>.</summary>
     public string Field { get; set; } = "";
 
-    /// <summary>What of the field it is about, for people: <c>secret db_password</c>. Absent: the field says it.
-    /// </summary>
+    /// <summary>A display name such as <c>secret db_password</c>. Absent if the field name suffices.</summary>
     public string? Subject { get; set; }
 
-    /// <summary>Absent: there was nothing.</summary>
+    /// <summary>Absent if the value was added.</summary>
     public string? Before { get; set; }
 
-    /// <summary>Absent: there is nothing any more.</summary>
+    /// <summary>Absent if the value was removed.</summary>
     public string? After { get; set; }
 }
 
-/// <summary>What would come of another specification.</summary>
+/// <summary>A preview of the effects of a spec update.</summary>
 public sealed record ServiceChangeDto
 {
     public IReadOnlyList<SpecChangeDto> Changes { get; set; } = [];
 
-    /// <summary>Tasks that others would replace.</summary>
+    /// <summary>The number of tasks that would be replaced.</summary>
     [JsonIgnore(Condition = Never)]
     public int Replaced { get; set; }
 
-    /// <summary>All that the service has now.</summary>
+    /// <summary>The service's current number of tasks.</summary>
     [JsonIgnore(Condition = Never)]
     public int Tasks { get; set; }
 
-    /// <summary>It is a job, and would run once more.</summary>
+    /// <summary>Whether the service is a job that would run again.</summary>
     [JsonIgnore(Condition = Never)]
     public bool RunsAgain { get; set; }
 

@@ -22,17 +22,17 @@ public sealed record ServiceDto
 
     public UpdateStatusDto? UpdateStatus { get; set; }
 
-    /// <summary>Only in lists that were asked for with <c>status=true</c>.</summary>
+    /// <summary>Only in lists requested with <c>status=true</c>.</summary>
     public ServiceStatusDto? ServiceStatus { get; set; }
 
     public JobStatusDto? JobStatus { get; set; }
 
-    /// <summary>Of the service's domains; only if the gateway has other ports than 80 and 443.</summary>
+    /// <summary>URLs of the service's domains; only if the gateway uses ports other than 80 and 443.</summary>
     [JsonPropertyName("URLs")]
     public IReadOnlyList<string>? Urls { get; set; }
 
-    /// <summary>The one whose tasks are wanted. Only where the whole cluster is watched, beside
-    /// <see cref="TaskRowDto.Revision"/>.</summary>
+    /// <summary>The desired task revision, to compare with <see cref="TaskRowDto.Revision"/>.
+    /// Only in the cluster watch stream.</summary>
     public ulong? TemplateRevision { get; set; }
 }
 
@@ -81,7 +81,7 @@ public sealed record UpdateStatusDto
     /// </summary>
     public string? Code { get; set; }
 
-    /// <summary>It is paused after so many tasks because that was asked for, and nothing failed.</summary>
+    /// <summary>The number of canary tasks, if the update is paused for the canary and not by a failure.</summary>
     public int? Canary { get; set; }
 }
 
@@ -100,10 +100,10 @@ public sealed record JobStatusDto
 
     public DateTimeOffset LastExecution { get; set; }
 
-    /// <summary>When its schedule has it run next.</summary>
+    /// <summary>The next scheduled run.</summary>
     public DateTimeOffset? NextExecution { get; set; }
 
-    /// <summary>Runs under way and the last ones that ended, oldest first.</summary>
+    /// <summary>Active and recently finished runs, oldest first.</summary>
     public IReadOnlyList<JobRunDto>? Runs { get; set; }
 }
 
@@ -115,7 +115,7 @@ public sealed record JobRunDto
 
     public DateTimeOffset StartedAt { get; set; }
 
-    /// <summary>The moment of the schedule that it is for; absent when somebody asked for it.</summary>
+    /// <summary>The scheduled time of the run; absent for a manually started run.</summary>
     public DateTimeOffset? DueAt { get; set; }
 
     public DateTimeOffset? EndedAt { get; set; }

@@ -7,7 +7,7 @@ public sealed record ServiceSpecDto
 {
     public string? Name { get; set; }
 
-    /// <summary>Often an explicit null in requests; answers always hold an object.</summary>
+    /// <summary>Often an explicit null in requests; always an object in responses.</summary>
     [JsonIgnore(Condition = Never)]
     public IReadOnlyDictionary<string, string>? Labels { get; set; }
 
@@ -21,7 +21,7 @@ public sealed record ServiceSpecDto
 
     public UpdateConfigDto? RollbackConfig { get; set; }
 
-    /// <summary>Where clients before 1.44 put what belongs into the task template.</summary>
+    /// <summary>Used by clients before API 1.44 instead of the task template's networks.</summary>
     public IReadOnlyList<NetworkAttachmentDto>? Networks { get; set; }
 
     public EndpointSpecDto? EndpointSpec { get; set; }
@@ -53,7 +53,7 @@ public sealed record ReplicatedJobDto
 
 public sealed record UpdateConfigDto
 {
-    /// <summary>Slots at once; 0 = all.</summary>
+    /// <summary>The number of slots updated at once; 0 = all.</summary>
     public ulong Parallelism { get; set; }
 
     /// <summary>Nanoseconds.</summary>
@@ -100,12 +100,12 @@ public sealed record PortConfigDto
     public string? PublishMode { get; set; }
 
     /// <summary>
-    /// Last of a range that begins with <see cref="PublishedPort"/>: a task gets one of it; 0 = no range. Not Docker's:
-    /// an update that leaves it out keeps what there is, as with <see cref="HostIp"/>.
+    /// The end of a port range that starts at <see cref="PublishedPort"/>; 0 = no range. Each task gets one port.
+    /// Not in Docker's API. An update that omits it keeps the stored value, as with <see cref="HostIp"/>.
     /// </summary>
     public uint? PublishedPortEnd { get; set; }
 
-    /// <summary>The address of the node to listen on; empty = all. Not Docker's.</summary>
+    /// <summary>Not in Docker's API: the node address to listen on; empty = all.</summary>
     [JsonPropertyName("HostIP")]
     public string? HostIp { get; set; }
 }

@@ -11,10 +11,10 @@ public sealed record TaskSpecDto
     /// <summary>Not in Docker's API. An update without it keeps the pod; one without containers removes it.</summary>
     public PodDto? Pod { get; set; }
 
-    /// <summary>Known only to be refused.</summary>
+    /// <summary>Not supported: rejected if set.</summary>
     public JsonElement? PluginSpec { get; set; }
 
-    /// <summary>Known only to be refused.</summary>
+    /// <summary>Not supported: rejected if set.</summary>
     public JsonElement? NetworkAttachmentSpec { get; set; }
 
     public ResourcesDto? Resources { get; set; }
@@ -53,7 +53,7 @@ public sealed record ResourceLimitsDto
     public long Pids { get; set; }
 }
 
-/// <summary>What a node has, or what a task sets aside there.</summary>
+/// <summary>A node's capacity, or a task's reservation.</summary>
 public sealed record NodeResourcesDto
 {
     [JsonPropertyName("NanoCPUs")]
@@ -110,7 +110,7 @@ public sealed record PlacementDto
 
     public IReadOnlyList<PlacementPreferenceDto>? Preferences { get; set; }
 
-    /// <summary>For one node; 0 = no limit.</summary>
+    /// <summary>Per node; 0 = no limit.</summary>
     [JsonIgnore(Condition = WhenWritingDefault)]
     public ulong MaxReplicas { get; set; }
 

@@ -34,7 +34,7 @@ public sealed record TaskDto
 
     public string? DesiredState { get; set; }
 
-    /// <summary>Networks of the cluster that it has addresses on.</summary>
+    /// <summary>The cluster networks on which the task has addresses.</summary>
     public IReadOnlyList<TaskNetworkDto>? NetworksAttachments { get; set; }
 
     public IReadOnlyList<GenericResourceDto>? GenericResources { get; set; }
@@ -59,7 +59,7 @@ public sealed record TaskStatusDto
     /// <summary>Not in Docker's API: true if the main container has exited and waits for a restart in place.</summary>
     public bool? Restarting { get; set; }
 
-    /// <summary>Not in Docker's API: a remark that is no error, such as the use of a cached image.</summary>
+    /// <summary>Not in Docker's API: an informational message, such as the use of a cached image.</summary>
     public string? Notice { get; set; }
 
     /// <summary>Not in Docker's API: true if <see cref="Notice"/> names a volume without its uploaded files.</summary>

@@ -3,7 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>What the running tasks of the cluster use now, and what is kept for them.</summary>
+/// <summary>Current resource usage and reservations of the cluster's running tasks.</summary>
 public sealed record UsageDto
 {
     public IReadOnlyList<NodeCapacityDto> Nodes { get; set; } = [];
@@ -39,15 +39,15 @@ public sealed record TaskUsageDto
     [JsonPropertyName("NodeID")]
     public string NodeId { get; set; } = "";
 
-    /// <summary>What the scheduler keeps for it; 0: nothing.</summary>
+    /// <summary>The task's reservation; 0 = none.</summary>
     [JsonIgnore(Condition = Never)]
     public AmountsDto Reserved { get; set; } = new();
 
-    /// <summary>What it may use; 0: all.</summary>
+    /// <summary>The task's limit; 0 = unlimited.</summary>
     [JsonIgnore(Condition = Never)]
     public AmountsDto Limit { get; set; } = new();
 
-    /// <summary>Absent when its node did not tell.</summary>
+    /// <summary>Absent if the task's node reported no usage.</summary>
     public TaskReadingDto? Use { get; set; }
 
     /// <summary>The main container and the sidecars. Absent for a single container with the default name.</summary>
@@ -64,7 +64,7 @@ public sealed record ContainerUsageDto
     [JsonIgnore(Condition = Never)]
     public AmountsDto Limit { get; set; } = new();
 
-    /// <summary>Absent when it does not run. The task's network traffic is counted for its main container.</summary>
+    /// <summary>Absent if the container is not running. Network traffic is counted for the main container.</summary>
     public TaskReadingDto? Use { get; set; }
 }
 
@@ -78,10 +78,10 @@ public sealed record AmountsDto
     public long MemoryBytes { get; set; }
 }
 
-/// <summary>One look at a task. Sums are since its start.</summary>
+/// <summary>One usage sample of a task. Counters are cumulative since the task started.</summary>
 public sealed record TaskReadingDto
 {
-    /// <summary>By the clock of its node.</summary>
+    /// <summary>By the node's clock.</summary>
     public DateTimeOffset ReadAt { get; set; }
 
     [JsonIgnore(Condition = Never)]
@@ -94,12 +94,12 @@ public sealed record TaskReadingDto
     [JsonIgnore(Condition = Never)]
     public long Processes { get; set; }
 
-    /// <summary>Absent when nobody tells, as the others.</summary>
+    /// <summary>Absent if not reported, like the other I/O counters.</summary>
     public long? ReadBytes { get; set; }
 
     public long? WrittenBytes { get; set; }
 
-    /// <summary>Absent also when it has no network of its own.</summary>
+    /// <summary>Also absent if the task has no network of its own.</summary>
     public long? ReceivedBytes { get; set; }
 
     public long? SentBytes { get; set; }

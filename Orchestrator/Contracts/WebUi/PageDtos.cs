@@ -3,17 +3,17 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Asks for a token that opens the page.</summary>
+/// <summary>A request for a web UI token.</summary>
 public sealed record PageTokenRequestDto
 {
-    /// <summary>Of its life; 0 = 12 hours.</summary>
+    /// <summary>The token's lifetime; 0 = 12 hours.</summary>
     public long Seconds { get; set; }
 
-    /// <summary>It shows, and changes nothing.</summary>
+    /// <summary>Whether the token is read-only.</summary>
     public bool LooksOnly { get; set; }
 }
 
-/// <summary>A token that opens the page.</summary>
+/// <summary>A web UI token.</summary>
 public sealed record PageTokenDto
 {
     [JsonPropertyName("ID")]
@@ -25,21 +25,21 @@ public sealed record PageTokenDto
 
     public DateTimeOffset ExpiresAt { get; set; }
 
-    /// <summary>All that a browser needs, the token included. Only in the answer that makes it. A secret.</summary>
+    /// <summary>The login URL. It contains the token and is secret. Only in the create response.</summary>
     public string? Address { get; set; }
 
-    /// <summary>SHA-256 of a certificate that no browser knows, as browsers show it. Only with the address.</summary>
+    /// <summary>SHA-256 of a certificate that browsers do not trust, in their format. Only with the address.</summary>
     public string? Fingerprint { get; set; }
 }
 
-/// <summary>What the page may do, and for how long.</summary>
+/// <summary>The permissions and expiry of a web UI session.</summary>
 public sealed record PageSessionDto
 {
     public bool LooksOnly { get; set; }
 
     public DateTimeOffset ExpiresAt { get; set; }
 
-    /// <summary>Name of the host that answers.</summary>
+    /// <summary>The name of the responding host.</summary>
     public string Node { get; set; } = "";
 
     /// <summary>The namespace of the request.</summary>
@@ -60,28 +60,28 @@ public sealed record CommandRequestDto
     /// <summary><c>["service", "scale", "web=5"]</c>.</summary>
     public IReadOnlyList<string> Arguments { get; set; } = [];
 
-    /// <summary>All that it finds in its folder: content by relative path.</summary>
+    /// <summary>The files in the command's working directory: content by relative path.</summary>
     public IReadOnlyDictionary<string, byte[]>? Files { get; set; }
 }
 
-/// <summary>A piece of what a command says, or its end.</summary>
+/// <summary>A chunk of a command's output, or its exit code.</summary>
 public sealed record CommandOutputDto
 {
     public string? Out { get; set; }
 
     public string? Error { get; set; }
 
-    /// <summary>The last one has it.</summary>
+    /// <summary>Only in the last message.</summary>
     public int? ExitCode { get; set; }
 }
 
-/// <summary>The cluster at one moment, or what is otherwise since the one before.</summary>
+/// <summary>A snapshot of the cluster, or the changes since the previous message.</summary>
 public sealed record WatchDto
 {
     [JsonIgnore(Condition = Never)]
     public ulong Index { get; set; }
 
-    /// <summary>It is everything: what was told before does not count any more.</summary>
+    /// <summary>Whether this is a full snapshot, which replaces all earlier messages.</summary>
     public bool Whole { get; set; }
 
     public IReadOnlyList<NodeDto>? Nodes { get; set; }
@@ -93,15 +93,15 @@ public sealed record WatchDto
 
     public IReadOnlyList<ReservedDto>? Reserved { get; set; }
 
-    /// <summary><c>nodes/ID</c>, <c>services/ID</c>, <c>tasks/ID</c>.</summary>
+    /// <summary>Removed objects: <c>nodes/ID</c>, <c>services/ID</c>, <c>tasks/ID</c>.</summary>
     public IReadOnlyList<string>? Gone { get; set; }
 
-    /// <summary>Kinds of which something was made, changed or removed, and which have lists of their own to be asked
-    /// for: <c>network</c>, <c>secret</c>, <c>config</c>.</summary>
+    /// <summary>Object kinds whose lists have changed and must be fetched separately:
+    /// <c>network</c>, <c>secret</c>, <c>config</c>.</summary>
     public IReadOnlyList<string>? Lists { get; set; }
 }
 
-/// <summary>A task in a few words; <c>/tasks/ID</c> says it all.</summary>
+/// <summary>A task summary. <c>/tasks/ID</c> returns the full task.</summary>
 public sealed record TaskRowDto
 {
     [JsonPropertyName("ID")]
@@ -113,21 +113,21 @@ public sealed record TaskRowDto
     /// <summary><c>web.1</c>.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>Absent as long as it has none.</summary>
+    /// <summary>Absent until the task is assigned to a node.</summary>
     [JsonPropertyName("NodeID")]
     public string? NodeId { get; set; }
 
     public string State { get; set; } = "";
 
-    /// <summary>The state that the managers want.</summary>
+    /// <summary>The desired state.</summary>
     public string Desired { get; set; } = "";
 
     public DateTimeOffset Since { get; set; }
 
-    /// <summary>What goes on.</summary>
+    /// <summary>The status message.</summary>
     public string? Message { get; set; }
 
-    /// <summary>Why it waits, or failed.</summary>
+    /// <summary>Why the task is pending or has failed.</summary>
     public string? Error { get; set; }
 
     /// <summary>True if it waits because its slot keeps failing; otherwise absent.</summary>
@@ -141,7 +141,7 @@ public sealed record TaskRowDto
     public bool? Primary { get; set; }
 }
 
-/// <summary>What the tasks on a node keep for themselves.</summary>
+/// <summary>The total reservations of the tasks on a node.</summary>
 public sealed record ReservedDto
 {
     [JsonPropertyName("NodeID")]

@@ -3,7 +3,7 @@ using static System.Text.Json.Serialization.JsonIgnoreCondition;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>An address outside that is told of events.</summary>
+/// <summary>A webhook that receives cluster events.</summary>
 public sealed record HookDto
 {
     [JsonPropertyName("ID")]
@@ -15,10 +15,10 @@ public sealed record HookDto
 
     public HookSpecDto Spec { get; set; } = new();
 
-    /// <summary>Place of the last event that nothing is left to do for.</summary>
+    /// <summary>The cursor of the last fully processed event.</summary>
     public string Done { get; set; } = "";
 
-    /// <summary>Why the last try was in vain; absent when nothing waits to be tried again.</summary>
+    /// <summary>Why the last delivery attempt failed; absent if no retry is pending.</summary>
     public string? Problem { get; set; }
 }
 
@@ -31,16 +31,16 @@ public sealed record HookSpecDto
     /// </summary>
     public string? Url { get; set; }
 
-    /// <summary><c>task.failed</c>, <c>service.*</c>: one must fit.</summary>
+    /// <summary>Patterns such as <c>task.failed</c> or <c>service.*</c>. An event must match one.</summary>
     public IReadOnlyList<string>? Events { get; set; }
 
-    /// <summary><c>service=web</c>, as events are filtered.</summary>
+    /// <summary>Event filters such as <c>service=web</c>.</summary>
     public IReadOnlyList<string>? Filters { get; set; }
 
-    /// <summary>Sent only, and never shown; absent: one is made.</summary>
+    /// <summary>Write-only. Generated if absent.</summary>
     public string? Secret { get; set; }
 
-    /// <summary>The address may be a manager itself, or on its link.</summary>
+    /// <summary>Allows the URL to point to a manager itself or to a link-local address.</summary>
     public bool? AllowLocal { get; set; }
 
     /// <summary><c>cloudevents</c> (the default) or <c>slack</c>.</summary>
@@ -79,11 +79,11 @@ public sealed record HookCreateResponseDto
     [JsonPropertyName("ID")]
     public string Id { get; set; } = "";
 
-    /// <summary>That was made; absent when the client sent its own. It is not shown again.</summary>
+    /// <summary>The generated secret, shown only once. Absent if the client supplied one.</summary>
     public string? Secret { get; set; }
 }
 
-/// <summary>One event on its way to a hook's address.</summary>
+/// <summary>The delivery of one event to a webhook.</summary>
 public sealed record HookDeliveryDto
 {
     public string Place { get; set; } = "";
@@ -104,13 +104,13 @@ public sealed record HookDeliveryDto
 
     public DateTimeOffset? NextTry { get; set; }
 
-    /// <summary>Of HTTP; absent: no answer came.</summary>
+    /// <summary>The HTTP status code; absent if there was no response.</summary>
     public int? Status { get; set; }
 
     public string? Error { get; set; }
 }
 
-/// <summary>What is sent: a CloudEvent 1.0.</summary>
+/// <summary>The webhook payload: a CloudEvent 1.0.</summary>
 public sealed record CloudEventDto
 {
     [JsonPropertyName("specversion")]
@@ -138,7 +138,7 @@ public sealed record CloudEventDto
     public EventDto Data { get; set; } = new();
 }
 
-/// <summary>Whoever knows its address may give a service another version of its image.</summary>
+/// <summary>A deploy webhook. Any caller with its URL can deploy another version of the service's image.</summary>
 public sealed record ServiceHookDto
 {
     [JsonPropertyName("ID")]
@@ -151,22 +151,22 @@ public sealed record ServiceHookDto
 
     public DateTimeOffset CreatedAt { get; set; }
 
-    /// <summary>With the secret: shown once, when it is made.</summary>
+    /// <summary>Contains the secret. Only in the create response.</summary>
     public string? Path { get; set; }
 
-    /// <summary>Where the manager that was asked serves hooks, <c>https://host1:9324</c>; absent: nowhere.</summary>
+    /// <summary>This manager's webhook listener, such as <c>https://host1:9324</c>; absent if it has none.</summary>
     public string? Address { get; set; }
 }
 
-/// <summary>What a call of a service's hook has done.</summary>
+/// <summary>The result of a deploy webhook call.</summary>
 public sealed record ServiceHookAnswerDto
 {
     public string Service { get; set; } = "";
 
-    /// <summary>That the service has now.</summary>
+    /// <summary>The service's image after the call.</summary>
     public string Image { get; set; } = "";
 
-    /// <summary>False: it had this image before.</summary>
+    /// <summary>False if the service already had this image.</summary>
     [JsonIgnore(Condition = Never)]
     public bool Changed { get; set; }
 

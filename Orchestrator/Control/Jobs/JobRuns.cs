@@ -9,17 +9,15 @@ namespace Orchestrator.Control.Jobs;
 /// <summary>The runs of a job: when they begin, how they end, and how long they are kept. Pure.</summary>
 internal static class JobRuns
 {
-    /// <summary>A run that is due for longer was missed: no manager led at its moment.</summary>
+    /// <summary>A run that is overdue by more than this was missed: there was no leader at its time.</summary>
     private static readonly TimeSpan OnTime = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan ExpiryRetry = TimeSpan.FromMinutes(1);
 
-    /// <summary>
-    /// Ended runs that are kept where people want to keep every task; and runs that go on side by side.
-    /// </summary>
-    private const int Most = 100;
+    /// <summary>Limits the concurrent runs, and the finished runs kept when task history is unlimited.</summary>
+    private const int MaxRuns = 100;
 
-    /// <summary>Of a new job: it runs at once, or when its schedule says so.</summary>
+    /// <summary>The status of a new job, which runs immediately unless it has a schedule.</summary>
     public static JobStatus? First(Service service)
     {
         if (!service.Spec.Mode.IsJob)
@@ -31,67 +29,64 @@ internal static class JobRuns
     }
 
     /// <summary>
-    /// A job runs again when its tasks are to do something else, or when somebody asks for it; one with a schedule only
-    /// then. What goes on takes up all other changes.
+    /// A job runs again on a forced update, or, if it has no schedule, when its tasks' work changes.
+    /// Active runs adopt all other changes.
     /// </summary>
     /// <param name="old">the service before the change</param>
-    /// <param name="template">what its tasks are to run now</param>
+    /// <param name="template">the new template revision</param>
     public static JobStatus? AfterUpdate(Service old, ServiceSpec spec, ulong template, DateTimeOffset now)
     {
         if (!spec.Mode.IsJob)
             return null;
         var job = old.Job ?? new JobStatus();
         var isScheduled = ServiceOptions.Schedule.Of(spec).Length > 0;
-        var startsAnew = ServiceOptions.Schedule.Of(spec) != ServiceOptions.Schedule.Of(old.Spec)
+        var scheduleChanged = ServiceOptions.Schedule.Of(spec) != ServiceOptions.Schedule.Of(old.Spec)
             || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
             || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
         job = job with
         {
-            ScheduledUpTo = !isScheduled ? null : startsAnew ? now : job.ScheduledUpTo ?? now,
-            Runs = [.. job.Runs.Select(run => run.IsOpen && DoTheSame(old.Spec, spec)
+            ScheduledUpTo = !isScheduled ? null : scheduleChanged ? now : job.ScheduledUpTo ?? now,
+            Runs = [.. job.Runs.Select(run => run.IsOpen && HaveSameWork(old.Spec, spec)
                 ? run with { Template = template } : run)],
         };
-        if (!IsAskedFor(old, spec) && (isScheduled || DoTheSame(old.Spec, spec)))
+        if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
             return job;
-        var runsBeside = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
-        return With(runsBeside ? job : Stopped(job, now), template, now, dueAt: null);
+        var mayOverlap = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
+        return With(mayOverlap ? job : Stopped(job, now), template, now, dueAt: null);
     }
 
-    /// <summary>
-    /// What its tasks are asked is no reason to do the work again, nor is another version of a secret or config.
-    /// </summary>
-    private static bool DoTheSame(ServiceSpec one, ServiceSpec other) =>
+    /// <summary>Ignores probes and versions of secrets and configs: they are no reason to rerun a job.</summary>
+    private static bool HaveSameWork(ServiceSpec one, ServiceSpec other) =>
         TemplateIdentity.RunAlike(Comparable(one), Comparable(other));
 
     private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.Without(
         spec with { Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(ProbeOptions.IsProbeLabel)) });
 
-    /// <returns>the run that keeps the job from being run again now, though that is asked for; null when none does
-    /// </returns>
+    /// <returns>the active run that blocks a requested rerun, or null</returns>
     public static JobRun? InTheWay(Service old, ServiceSpec spec) =>
-        IsAskedFor(old, spec) && ServiceOptions.Schedule.Of(spec).Length > 0
+        IsForced(old, spec) && ServiceOptions.Schedule.Of(spec).Length > 0
         && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Forbid
             ? old.Job?.Runs.FirstOrDefault(run => run.IsOpen)
             : null;
 
-    private static bool IsAskedFor(Service old, ServiceSpec spec) =>
+    private static bool IsForced(Service old, ServiceSpec spec) =>
         spec.Template.ForceUpdate != old.Spec.Template.ForceUpdate;
 
-    /// <returns>what becomes of the service; nothing while its runs go on as they are</returns>
+    /// <returns>the changes to the service; empty if its runs are unchanged</returns>
     public static ImmutableArray<Change> Advance(TaskPlan plan, Service service, int history)
     {
         var (spec, job) = (service.Spec, service.Job ?? new JobStatus());
         var next = job with
         {
-            Runs = [.. job.Runs.Select(run => run.IsOpen ? Judged(plan, service, run) : run)],
+            Runs = [.. job.Runs.Select(run => run.IsOpen ? Evaluate(plan, service, run) : run)],
         };
         if (JobSchedule.TryParse(spec, out var schedule, out _))
             next = Due(plan, service, schedule, next);
         else if (ServiceOptions.Schedule.Of(spec).Length == 0 && ServiceOptions.TimeToLive.Of(spec) is { } time
             && !next.Runs.Any(run => run.IsOpen)
-            && next.Newest is { EndedAt: { } end } && !IsAhead(plan, end + time) && !IsAwaited(plan, service))
+            && next.Newest is { EndedAt: { } end } && !IsFuture(plan, end + time) && !IsAwaited(plan, service))
             return [Change.Delete(service)];
-        next = next with { Runs = Kept(plan, spec, next.Runs, history < 0 ? Most : Math.Max(1, history)) };
+        next = next with { Runs = Kept(plan, spec, next.Runs, history < 0 ? MaxRuns : Math.Max(1, history)) };
         return next.Runs.SequenceEqual(job.Runs) && next.ScheduledUpTo == job.ScheduledUpTo
             ? []
             : [Change.Update(service with { Meta = service.Meta.Touched(plan.Now), Job = next })];
@@ -126,7 +121,7 @@ internal static class JobRuns
         })],
     };
 
-    /// <summary>Begins what the schedule asks for.</summary>
+    /// <summary>Starts the scheduled run if one is due.</summary>
     private static JobStatus Due(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
     {
         if (schedule.NextAfter(plan.Now) is { } next)
@@ -139,7 +134,7 @@ internal static class JobRuns
         var overlap = ServiceOptions.ScheduleOverlap.Of(service.Spec);
         var isBlocked = overlap == JobOverlap.Forbid
             ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
-            : job.Runs.Count(run => run.IsOpen) >= Most;
+            : job.Runs.Count(run => run.IsOpen) >= MaxRuns;
         if (isBlocked || ServiceOptions.ScheduleSuspended.Of(service.Spec)
             || (plan.Now - due > OnTime && !ServiceOptions.RunMissed.Of(service.Spec)))
             return job;
@@ -148,8 +143,8 @@ internal static class JobRuns
         return With(job, service.TemplateRevision, plan.Now, due);
     }
 
-    /// <summary>The run as its tasks show it.</summary>
-    private static JobRun Judged(TaskPlan plan, Service service, JobRun run)
+    /// <summary>Derives the run's outcome from its tasks.</summary>
+    private static JobRun Evaluate(TaskPlan plan, Service service, JobRun run)
     {
         var tasks = plan.Wanted.Where(task => task.Run == run.Number).ToArray();
         var failed = tasks.Where(task => task.Status.State is > TaskState.Complete and < TaskState.Orphaned).ToArray();
@@ -160,10 +155,10 @@ internal static class JobRuns
                 JobOutcome.Failed, $"{failures} tasks failed, exceeding the backoff limit of {limit}{Last(failed)}");
         var done = plan.Done.Count(slot => slot.Run == run.Number);
         var lost = failed.Count(task => Restarts.IsLast(plan.State, task));
-        var isThrough = service.Spec.Mode.Kind == ModeKind.GlobalJob
+        var isFinished = service.Spec.Mode.Kind == ModeKind.GlobalJob
             ? Coverage.IsThrough(plan, service.Id, run)
             : (ulong)(done + lost) >= service.Spec.Mode.TotalCompletions;
-        if (!isThrough)
+        if (!isFinished)
         {
             var last = service.Job!.LastRun;
             if (run.Number == last || !StalledRuns.Is(plan, run))
@@ -185,7 +180,7 @@ internal static class JobRuns
             ? $"; last error: {why}"
             : "";
 
-    /// <summary>What goes on, and the last ones that ended.</summary>
+    /// <summary>The active runs and the most recent finished ones.</summary>
     private static ImmutableArray<JobRun> Kept(
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
@@ -193,10 +188,10 @@ internal static class JobRuns
         // Without a schedule, the last run is removed only together with its job.
         return [.. runs.Where(run => run.IsOpen || (ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1])
             || (ended-- <= history
-                && !(ServiceOptions.TimeToLive.Of(spec) is { } time && !IsAhead(plan, run.EndedAt!.Value + time))))];
+                && !(ServiceOptions.TimeToLive.Of(spec) is { } time && !IsFuture(plan, run.EndedAt!.Value + time))))];
     }
 
-    private static bool IsAhead(TaskPlan plan, DateTimeOffset moment)
+    private static bool IsFuture(TaskPlan plan, DateTimeOffset moment)
     {
         if (moment <= plan.Now)
             return false;

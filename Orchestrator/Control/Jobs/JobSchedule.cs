@@ -4,15 +4,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>The moments at which a job is due.</summary>
+/// <summary>A job's cron schedule.</summary>
 public sealed class JobSchedule
 {
     private const int FieldsWithSeconds = 6;
 
-    /// <summary>
-    /// The first stretch of time in which the last moment is looked for; each next one is twice as long.
-    /// </summary>
-    private static readonly TimeSpan FirstLook = TimeSpan.FromMinutes(1);
+    /// <summary>The first window searched for the last occurrence. It doubles with each attempt.</summary>
+    private static readonly TimeSpan InitialWindow = TimeSpan.FromMinutes(1);
 
     private static readonly Index DayField = ^3;
     private static readonly Index WeekdayField = ^1;
@@ -31,7 +29,7 @@ public sealed class JobSchedule
     public static bool WasClockCorrected(DateTimeOffset progress, DateTimeOffset now) =>
         progress - now > TimeSpan.FromHours(1);
 
-    /// <summary>Gives a new or changed schedule the meaning of crontab; an unchanged one keeps its meaning.</summary>
+    /// <summary>Gives a new or changed schedule crontab semantics; an unchanged one keeps its semantics.</summary>
     /// <param name="stored">null for a new service</param>
     public static ServiceSpec WithMeaning(ServiceSpec spec, ServiceSpec? stored)
     {
@@ -44,7 +42,7 @@ public sealed class JobSchedule
         };
     }
 
-    /// <param name="problem">says what is wrong, and what to write instead; empty for a job without a schedule</param>
+    /// <param name="problem">the error message; empty for a job without a schedule</param>
     public static bool TryParse(ServiceSpec spec, [NotNullWhen(true)] out JobSchedule? schedule, out string problem)
     {
         var (cron, zoneName) = (ServiceOptions.Schedule.Of(spec), ServiceOptions.ScheduleTimeZone.Of(spec));
@@ -56,7 +54,7 @@ public sealed class JobSchedule
         return false;
     }
 
-    /// <summary>With the meaning of crontab.</summary>
+    /// <summary>Parses with crontab semantics.</summary>
     /// <param name="zoneName">empty for UTC</param>
     /// <param name="problem">empty for an empty expression</param>
     public static bool TryParse(
@@ -108,18 +106,17 @@ public sealed class JobSchedule
     private static bool RestrictsBothDays(string[] fields) => fields.Length >= FieldsWithSeconds - 1
         && fields[DayField][0] is not ('*' or '?') && fields[WeekdayField][0] is not ('*' or '?');
 
-    /// <returns>null when none is to come, as for the 30th of February</returns>
+    /// <returns>null if there is no future occurrence, as for February 30</returns>
     public DateTimeOffset? NextAfter(DateTimeOffset moment) =>
         _expressions.Min(expression => expression.GetNextOccurrence(moment, _zone));
 
-    /// <returns>the last moment after <paramref name="from"/> and up to <paramref name="to"/>; null when there is none
-    /// </returns>
+    /// <returns>the last occurrence in (<paramref name="from"/>, <paramref name="to"/>], or null</returns>
     public DateTimeOffset? LastBetween(DateTimeOffset from, DateTimeOffset to)
     {
         if (!(NextAfter(from) <= to))
             return null;
-        // A schedule may be due each second, and a cluster may have been away for a year.
-        for (var look = FirstLook; ; look *= 2)
+        // Search backwards: a schedule may fire every second, and the cluster may have been down for a year.
+        for (var look = InitialWindow; ; look *= 2)
         {
             var start = to - from <= look ? from : to - look;
             if (!(NextAfter(start) is { } last && last <= to))

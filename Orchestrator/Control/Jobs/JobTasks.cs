@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Jobs;
 
-/// <summary>The tasks of a job's runs: as many as may run at once, until each has come to its end.</summary>
+/// <summary>Reconciles the tasks of a job's runs, up to the concurrency limit, until all have finished.</summary>
 internal static class JobTasks
 {
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
@@ -11,11 +11,11 @@ internal static class JobTasks
         var job = service.Job ?? new JobStatus();
         foreach (var task in plan.Tasks)
             if (job.Runs.FirstOrDefault(run => run.Number == task.Run) is { } run)
-                StopWhatIsOver(plan, service, run, task);
+                StopIfObsolete(plan, service, run, task);
             else
                 plan.TryStop(task, StopCause.RunEnded, TaskState.Remove);
         Scaling.KeepOneInEach(plan, progress);
-        foreach (var run in job.Runs.Where(run => GoesOn(service, run)))
+        foreach (var run in job.Runs.Where(run => IsActive(service, run)))
             if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
                 Coverage.Apply(plan, service.Id, run.Number, run.Template);
             else
@@ -23,12 +23,12 @@ internal static class JobTasks
         Replacement.Apply(plan, progress);
     }
 
-    /// <summary>A node that joins later gets its task of the last run, unless the next one comes by itself.</summary>
-    private static bool GoesOn(Service service, JobRun run) => run.IsOpen
+    /// <summary>An unscheduled global job's last run stays active, so nodes that join later get a task.</summary>
+    private static bool IsActive(Service service, JobRun run) => run.IsOpen
         || (service.Spec.Mode.Kind == ModeKind.GlobalJob && run.Outcome == JobOutcome.Complete
             && run.Number == service.Job!.LastRun && ServiceOptions.Schedule.Of(service.Spec).Length == 0);
 
-    private static void StopWhatIsOver(TaskPlan plan, Service service, JobRun run, ServiceTask task)
+    private static void StopIfObsolete(TaskPlan plan, Service service, JobRun run, ServiceTask task)
     {
         if (task.Desired > TaskState.Complete || task.Status.State == TaskState.Complete)
             return;
@@ -37,13 +37,13 @@ internal static class JobTasks
             plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has done the work after all
             return;
         }
-        if (!GoesOn(service, run))
+        if (!IsActive(service, run))
             plan.TryDismiss(
                 task, StopCause.RunEnded,
                 $"run {run.Number} has ended{(run.Message.Length > 0 ? $": {run.Message}" : "")}");
         else if (task.NodeId is null && task.Revision != run.Template && !task.Status.State.IsTerminal())
         {
-            plan.TryStop(task, StopCause.RunEnded); // it waits for what is not asked for any more
+            plan.TryStop(task, StopCause.RunEnded); // pending with an outdated template
             plan.Create(task.Place, run.Template, task.Restart);
         }
         else if (service.Spec.Mode.Kind == ModeKind.ReplicatedJob

@@ -5,9 +5,9 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Control.Networks;
 
-/// <summary>Addresses that begin with the same bits: a subnet, or a part of one.</summary>
-/// <param name="First">as a number, its other bits 0</param>
-/// <param name="Prefix">how many bits are the same</param>
+/// <summary>A CIDR block: a subnet, or a part of one.</summary>
+/// <param name="First">the network address as a number</param>
+/// <param name="Prefix">the prefix length in bits</param>
 internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsIpv6)
 {
     public string Family => IsIpv6 ? "IPv6" : "IPv4";
@@ -17,7 +17,7 @@ internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsI
     private int Length => IsIpv6 ? 128 : 32;
 
     /// <param name="text"><c>10.0.1.0/24</c></param>
-    /// <param name="hasMore">bits behind the prefix are set, and were left out</param>
+    /// <param name="hasMore">true if host bits were set; they are cleared in the block</param>
     public static bool TryParse(string text, out AddressBlock block, out bool hasMore)
     {
         (block, hasMore) = (default, false);
@@ -31,7 +31,7 @@ internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsI
         return true;
     }
 
-    /// <summary>For texts that were checked before they were stored.</summary>
+    /// <summary>For stored values, which are already validated.</summary>
     public static AddressBlock Parse(string text) => TryParse(text, out var block, out _)
         ? block
         : throw new FormatException($"'{text}' is not a valid subnet");
@@ -40,7 +40,7 @@ internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsI
     public static AddressBlock Of(UInt128 address, int prefix, bool isIpv6) =>
         new(address & ~MaskOf((isIpv6 ? 128 : 32) - prefix), prefix, isIpv6);
 
-    /// <summary>Only whole addresses in their usual form: no <c>10.1</c>, no <c>010.0.0.1</c>, no zones.</summary>
+    /// <summary>Rejects zones and nonstandard forms such as <c>10.1</c> and <c>010.0.0.1</c>.</summary>
     public static bool TryParseAddress(string text, out UInt128 address, out bool isIpv6)
     {
         (address, isIpv6) = (0, false);
@@ -55,7 +55,7 @@ internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsI
         return true;
     }
 
-    /// <summary>For texts that were checked before they were stored.</summary>
+    /// <summary>For stored values, which are already validated.</summary>
     public static UInt128 ParseAddress(string text) => TryParseAddress(text, out var address, out _)
         ? address
         : throw new FormatException($"'{text}' is not a valid address");

@@ -1,22 +1,22 @@
 namespace Orchestrator.Control.Networks;
 
 /// <summary>
-/// The addresses of one family that tasks and services of a network can have, as a ring: without the first and the last
-/// of each subnet, without the gateway, and without those that are others' already.
+/// A network's assignable addresses of one family, as a ring. Excludes the first and last address of each subnet,
+/// the gateway, and reserved addresses.
 /// </summary>
 internal sealed class AddressSpace
 {
     private readonly AddressBlock _subnet;
     private readonly (UInt128 First, UInt128 Last)[] _ranges;
 
-    /// <summary>Of the ring, with the withheld addresses.</summary>
+    /// <summary>The size of the ring, including withheld addresses.</summary>
     private readonly UInt128 _length;
 
-    /// <summary>Addresses between the first and the last that nobody gets.</summary>
+    /// <summary>Addresses within the ranges that are never assigned.</summary>
     private readonly HashSet<UInt128> _withheld;
 
-    /// <param name="range">the part of the subnet that may be given; the subnet itself: all of it</param>
-    /// <param name="withheld">gateway and others</param>
+    /// <param name="range">the assignable part of the subnet, possibly all of it</param>
+    /// <param name="withheld">the gateway and reserved addresses</param>
     /// <param name="extra">subnets that follow in the ring</param>
     public AddressSpace(
         AddressBlock subnet, AddressBlock range, IEnumerable<UInt128> withheld, IEnumerable<AddressBlock> extra)
@@ -29,11 +29,11 @@ internal sealed class AddressSpace
         ];
         foreach (var (first, last) in _ranges)
             _length += last < first ? 0 : last - first + 1;
-        _withheld = [.. withheld.Where(IsBetween)];
+        _withheld = [.. withheld.Where(IsInRange)];
         Count = _length - (UInt128)_withheld.Count;
     }
 
-    /// <summary>How many there are, taken or not.</summary>
+    /// <summary>The number of assignable addresses, including those in use.</summary>
     public UInt128 Count { get; }
 
     /// <summary>The network's IPv4 addresses.</summary>
@@ -43,28 +43,28 @@ internal sealed class AddressSpace
     public static AddressSpace? Of6(SwarmNetwork network) =>
         network.Subnet6.Length == 0 ? null : Of(network, network.Subnet6, network.Gateway6);
 
-    /// <summary>The address at this place of the ring; beyond its end it goes on from the beginning.</summary>
+    /// <summary>The address at this position in the ring, wrapping around at the end.</summary>
     public UInt128 At(UInt128 place)
     {
         place %= _length;
         var at = 0;
         for (; place > _ranges[at].Last - _ranges[at].First; at++)
             place -= _ranges[at].Last - _ranges[at].First + 1;
-        return GivenFrom(_ranges[at].First + place);
+        return SkipWithheld(_ranges[at].First + place);
     }
 
-    public UInt128 After(UInt128 address) => GivenFrom(Next(address));
+    public UInt128 After(UInt128 address) => SkipWithheld(Next(address));
 
-    /// <summary>The address with this number in the subnet if it can be given, else some other one.</summary>
+    /// <summary>The address at this offset in the subnet if it is assignable, otherwise another one.</summary>
     public UInt128 Numbered(UInt128 number) =>
-        IsBetween(unchecked(_subnet.First + number)) ? GivenFrom(_subnet.First + number) : At(number);
+        IsInRange(unchecked(_subnet.First + number)) ? SkipWithheld(_subnet.First + number) : At(number);
 
     public UInt128 NumberOf(UInt128 address) => unchecked(address - _subnet.First);
 
     public string TextOf(UInt128 address) => _subnet.TextOf(address);
 
-    /// <summary>This address, or the first behind it that is not withheld.</summary>
-    private UInt128 GivenFrom(UInt128 address)
+    /// <summary>The first address at or after this one that is not withheld.</summary>
+    private UInt128 SkipWithheld(UInt128 address)
     {
         for (var tries = _withheld.Count; tries > 0 && _withheld.Contains(address); tries--)
             address = Next(address);
@@ -77,7 +77,7 @@ internal sealed class AddressSpace
         return at >= 0 && address < _ranges[at].Last ? address + 1 : _ranges[(at + 1) % _ranges.Length].First;
     }
 
-    private bool IsBetween(UInt128 address) => RangeOf(address) >= 0;
+    private bool IsInRange(UInt128 address) => RangeOf(address) >= 0;
 
     private int RangeOf(UInt128 address)
     {
@@ -91,7 +91,7 @@ internal sealed class AddressSpace
     {
         var block = AddressBlock.Parse(subnet);
         var pool = network.Spec.Pools.FirstOrDefault(pool =>
-            AddressBlock.TryParse(pool.Subnet, out var asked, out _) && asked == block) ?? new AddressPool();
+            AddressBlock.TryParse(pool.Subnet, out var requested, out _) && requested == block) ?? new AddressPool();
         return new AddressSpace(
             block, pool.Range.Length > 0 ? AddressBlock.Parse(pool.Range) : block,
             pool.Reserved.Values.Append(gateway).Select(AddressBlock.ParseAddress),

@@ -4,12 +4,12 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Networks;
 
 /// <summary>
-/// Addresses for services, and for containers that join a network. Who decides at the same moment for another owner
-/// seldom takes the same one, and what is free again is seldom taken next. Pure.
+/// Finds free addresses for services and attached containers. Concurrent allocations for different owners rarely
+/// collide, and a released address is rarely reused immediately. Pure.
 /// </summary>
 public static class FreeAddress
 {
-    /// <param name="owner">the id of who gets it: where the search begins</param>
+    /// <param name="owner">the owner's ID, whose hash is the start of the search</param>
     /// <param name="taken">an address that the same transaction claims</param>
     public static bool TryFind(
         StateSnapshot state, SwarmNetwork network, string owner, [NotNullWhen(true)] out NetworkAddress? address,

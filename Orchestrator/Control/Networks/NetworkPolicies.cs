@@ -84,7 +84,7 @@ internal static class NetworkPolicies
         var (id, spec) = (caller.ServiceId, caller.Spec);
         HashSet<ServiceId> seen = [];
         while (seen.Add(id) && ServiceOptions.NetworkFrom.Of(spec) is [var shared]
-            && state.In(spec.Namespace).ServiceMeant(shared.Service) is { } owner)
+            && state.In(spec.Namespace).ResolveService(shared.Service) is { } owner)
             (id, spec) = (owner.Id, owner.Spec);
         return id;
     }

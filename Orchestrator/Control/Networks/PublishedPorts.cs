@@ -5,18 +5,18 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Networks;
 
 /// <summary>
-/// The ports that a service has on every node. One of them excludes the same port of all other services; ports of
-/// single hosts may be asked for by several, and the scheduler keeps them apart. Pure.
+/// Allocates ingress ports, which are exclusive to one service on every node. Several services may request the same
+/// host-mode port; the scheduler places them on different nodes. Pure.
 /// </summary>
 internal static class PublishedPorts
 {
-    /// <summary>From where numbers are chosen, as Docker does.</summary>
-    private const uint FirstChosen = 30_000;
+    /// <summary>The start of the dynamic port range, as in Docker.</summary>
+    private const uint FirstDynamic = 30_000;
 
-    private const uint LastChosen = 32_767;
+    private const uint LastDynamic = 32_767;
 
-    /// <param name="ports">with the number of each, in the order of the spec</param>
-    /// <param name="problem">for the user</param>
+    /// <param name="ports">with their assigned numbers, in spec order</param>
+    /// <param name="problem">the user-facing error</param>
     public static bool TryChoose(
         StateSnapshot state, Service wanted, out ImmutableArray<PortConfig> ports,
         [NotNullWhen(false)] out string? problem)
@@ -37,7 +37,7 @@ internal static class PublishedPorts
             var number = port.Published;
             if (number == 0 && (number = NumberFor(state, wanted.Id, port, kept, taken)) == 0)
             {
-                problem = $"all ports from {FirstChosen} to {LastChosen} are in use: specify the published port";
+                problem = $"all ports from {FirstDynamic} to {LastDynamic} are in use: specify the published port";
                 return false;
             }
             ports = ports.Add(port with { Published = number });
@@ -54,7 +54,7 @@ internal static class PublishedPorts
             .FirstOrDefault(conflict => conflict is not null);
     }
 
-    /// <summary>What the service had for the same port before, else a free one; 0 when there is none.</summary>
+    /// <summary>The number previously assigned to this port, otherwise a free one; 0 if none is free.</summary>
     private static uint NumberFor(
         StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> kept, HashSet<PortKey> taken)
     {
@@ -68,14 +68,14 @@ internal static class PublishedPorts
             kept.RemoveAt(former);
             return number;
         }
-        const uint Count = LastChosen - FirstChosen + 1;
-        // Services that are made at the same moment seldom choose the same one.
+        const uint Count = LastDynamic - FirstDynamic + 1;
+        // Start at a hash, so that concurrently created services rarely collide.
         var start = StableHash.Of(service.Value) % Count;
         var gateway = GatewayPorts.PlacementOf(state);
         for (var tries = 0u; tries < Count; tries++)
         {
-            var chosen = port with { Published = FirstChosen + (uint)((start + tries) % Count) };
-            if (OwnerOf(state, chosen) is null && OwnUse(state, chosen) is null
+            var chosen = port with { Published = FirstDynamic + (uint)((start + tries) % Count) };
+            if (OwnerOf(state, chosen) is null && ClusterUse(state, chosen) is null
                 && !gateway.Uses(chosen.Protocol, chosen.Published) && taken.Add(PortKey.Of(chosen)))
                 return chosen.Published;
         }
@@ -93,7 +93,7 @@ internal static class PublishedPorts
             return null;
         if (onHosts.TryGetValue(PortKey.Of(port), out var other))
             return InUse(wanted, port, other, "a host-published port");
-        return OwnUse(state, port) is { } use
+        return ClusterUse(state, port) is { } use
             ? new(port, $"port '{port.Published}' is already in use {use}",
                 IsDataPort: port.Protocol == PortProtocol.Udp)
             : null;
@@ -108,8 +108,8 @@ internal static class PublishedPorts
     private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>
         state.Claims.TryGetValue(Claim.Port(port), out var owner) ? state.Service(new ServiceId(owner)) : null;
 
-    /// <summary>Taken from the nodes, these would cut them off from each other.</summary>
-    private static string? OwnUse(StateSnapshot state, PortConfig port) => port.Protocol switch
+    /// <summary>Publishing a port that the cluster itself uses would disconnect the nodes.</summary>
+    private static string? ClusterUse(StateSnapshot state, PortConfig port) => port.Protocol switch
     {
         PortProtocol.Udp when port.Published == state.Cluster?.Spec.DataPort => "for traffic between nodes",
         PortProtocol.Tcp when state.Nodes.Values.Any(node =>
@@ -117,7 +117,7 @@ internal static class PublishedPorts
         _ => null,
     };
 
-    /// <summary>Ports of single hosts: asked for, or chosen there for a task.</summary>
+    /// <summary>Host-mode ports, both requested and dynamically assigned to tasks.</summary>
     private static Dictionary<PortKey, Service> HostPortsOf(StateSnapshot state, ServiceId except)
     {
         var all = new Dictionary<PortKey, Service>();

@@ -6,11 +6,11 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Networks;
 
-/// <summary>Gives a service what no other can have: virtual addresses and published ports. Pure.</summary>
+/// <summary>Allocates a service's exclusive resources: virtual IPs and published ports. Pure.</summary>
 public static class ServiceClaims
 {
-    /// <param name="wanted">new, or the stored one with another spec; keeps what the stored one has</param>
-    /// <param name="problem">for the user: what is wrong, and what to do</param>
+    /// <param name="wanted">a new or updated service; existing allocations are kept</param>
+    /// <param name="problem">the user-facing error</param>
     public static bool TryAllocate(
         StateSnapshot state, Service wanted, [NotNullWhen(true)] out Service? service,
         [NotNullWhen(false)] out string? problem)

@@ -3,15 +3,15 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Networks;
 
-/// <summary>Gives a network its number and its addresses: those that were asked for, else free ones. Pure.</summary>
+/// <summary>Allocates a network's number and subnets: the requested subnets, otherwise free ones. Pure.</summary>
 public static class Subnets
 {
-    /// <summary>Bits of an address that are the network's own, at least: gateway, service and some tasks.</summary>
-    private const int FewestBits = 3;
+    /// <summary>The minimum number of host bits: enough for a gateway, a service and a few tasks.</summary>
+    private const int MinHostBits = 3;
 
     private const int Ipv6Prefix = 64;
 
-    /// <summary>Addresses that mean something else everywhere, or on our nodes.</summary>
+    /// <summary>Ranges reserved by standards or by swarmnet.</summary>
     private static readonly (AddressBlock Block, string Use)[] Reserved =
     [
         (AddressBlock.Parse("0.0.0.0/8"), "unspecified addresses"),
@@ -25,9 +25,9 @@ public static class Subnets
     ];
 
     /// <param name="wanted">
-    /// with the settings of its user; the cluster's row is to be written with its number in the same transaction
+    /// the user's settings; the caller must store the network's number in the cluster row in the same transaction
     /// </param>
-    /// <param name="problem">for the user: what is wrong, and what to do</param>
+    /// <param name="problem">the user-facing error</param>
     public static bool TryAllocate(
         StateSnapshot state, SwarmNetwork wanted, [NotNullWhen(true)] out SwarmNetwork? network,
         [NotNullWhen(false)] out string? problem)
@@ -40,12 +40,12 @@ public static class Subnets
     internal static IEnumerable<AddressBlock> Of(SwarmNetwork network) =>
         network.Subnet.Length == 0 ? [] : network.ExtraSubnets.Prepend(network.Subnet).Select(AddressBlock.Parse);
 
-    /// <summary>What is wrong with the pools that subnets are to be taken from; null when nothing is.</summary>
-    /// <param name="size">prefix of each subnet</param>
+    /// <summary>Validates the default address pools; null if they are valid.</summary>
+    /// <param name="size">the prefix length of each subnet</param>
     public static string? ProblemOfPools(ImmutableArray<string> pools, int size)
     {
-        if (size is < 1 or > 32 - FewestBits)
-            return $"invalid default address pool mask length {size}: expected 1 to {32 - FewestBits}";
+        if (size is < 1 or > 32 - MinHostBits)
+            return $"invalid default address pool mask length {size}: expected 1 to {32 - MinHostBits}";
         var before = new List<AddressBlock>();
         foreach (var text in pools)
         {
@@ -73,10 +73,10 @@ public static class Subnets
             (network, problem) = (numbered, null);
             return true;
         }
-        problem = ProblemOfPools(state, wanted, out var asked);
+        problem = ProblemOfPools(state, wanted, out var requested);
         if (problem is not null)
             return false;
-        if ((asked.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec, nodes)) is not { } pool)
+        if ((requested.Find(pool => !pool.Subnet.IsIpv6) ?? FreeSubnet(state, cluster.Spec, nodes)) is not { } pool)
         {
             problem = "could not find an available, non-overlapping IPv4 subnet: all of "
                 + $"{string.Join(", ", FreeSubnets.PoolsOf(cluster.Spec))} are in use, /{cluster.Spec.SubnetSize} "
@@ -85,7 +85,7 @@ public static class Subnets
             return false;
         }
         network = numbered with { Subnet = pool.Subnet.ToString(), Gateway = pool.Subnet.TextOf(pool.Gateway) };
-        var pool6 = asked.Find(pool => pool.Subnet.IsIpv6) ?? FreeSubnet6(state, cluster, numbered.Number);
+        var pool6 = requested.Find(pool => pool.Subnet.IsIpv6) ?? FreeSubnet6(state, cluster, numbered.Number);
         if (pool6 is null)
         {
             network = null;
@@ -96,16 +96,16 @@ public static class Subnets
         return true;
     }
 
-    private static string? ProblemOfPools(StateSnapshot state, SwarmNetwork wanted, out List<AskedSubnet> asked)
+    private static string? ProblemOfPools(StateSnapshot state, SwarmNetwork wanted, out List<SubnetChoice> requested)
     {
-        asked = [];
+        requested = [];
         var spec = wanted.Spec;
         foreach (var pool in spec.Pools)
         {
             if (pool is { Subnet: "", Range: "", Gateway: "", Reserved.IsEmpty: true })
                 continue;
             if (pool.Subnet.Length == 0)
-                return $"invalid {WhatIsIn(pool)}: it requires a subnet that contains it (--subnet)";
+                return $"invalid {Describe(pool)}: it requires a subnet that contains it (--subnet)";
             var gateway = (UInt128)0;
             if ((ProblemOfBlock("subnet", pool.Subnet, out var subnet) ?? ProblemOfRange(pool, subnet)
                 ?? ProblemOfGateway(pool, subnet, out gateway) ?? ProblemOfReserved(pool, subnet, gateway))
@@ -113,31 +113,31 @@ public static class Subnets
                 return problem;
             if (subnet.IsIpv6 && !spec.Ipv6)
                 return $"invalid subnet {pool.Subnet}: IPv6 is not enabled on the network (--ipv6)";
-            if (asked.Find(other => other.Subnet.IsIpv6 == subnet.IsIpv6) is { } other)
+            if (requested.Find(other => other.Subnet.IsIpv6 == subnet.IsIpv6) is { } other)
                 return $"invalid subnet {pool.Subnet}: a network can have only one {subnet.Family} subnet, and "
                     + $"{other.Subnet} is already specified";
             if (Overlapping(state, subnet, wanted.Namespace).FirstOrDefault() is { } overlap)
                 return $"invalid subnet {pool.Subnet}: it overlaps {overlap}";
-            asked.Add(new AskedSubnet(subnet, gateway));
+            requested.Add(new SubnetChoice(subnet, gateway));
         }
         return null;
     }
 
-    private static string WhatIsIn(AddressPool pool) => pool switch
+    private static string Describe(AddressPool pool) => pool switch
     {
         { Gateway.Length: > 0 } => $"gateway {pool.Gateway}",
         { Range.Length: > 0 } => $"ip-range {pool.Range}",
         _ => $"auxiliary address {pool.Reserved.First().Value}",
     };
 
-    /// <param name="what">it is, for the message</param>
+    /// <param name="what">the setting's name, for the error message</param>
     private static string? ProblemOfBlock(string what, string text, out AddressBlock block)
     {
         if (!AddressBlock.TryParse(text, out block, out var hasMore))
             return $"invalid {what} {text}: invalid CIDR block notation, expected a block such as 10.1.0.0/24";
         if (hasMore)
             return $"invalid {what} {text}: it should be {block}";
-        var smallest = (block.IsIpv6 ? 128 : 32) - FewestBits;
+        var smallest = (block.IsIpv6 ? 128 : 32) - MinHostBits;
         if (block.Prefix > smallest)
             return $"invalid {what} {text}: it is too small, expected /{smallest} or larger";
         foreach (var (reserved, use) in Reserved)
@@ -211,16 +211,15 @@ public static class Subnets
             ? $"{other} of network {network.Spec.Name}"
             : "a network of another namespace";
 
-    private static AskedSubnet? FreeSubnet(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes) =>
+    private static SubnetChoice? FreeSubnet(StateSnapshot state, ClusterSpec spec, IEnumerable<Node> nodes) =>
         new FreeSubnets(state, spec, nodes).Take(spec.SubnetSize) is { } subnet
-            ? new AskedSubnet(subnet, subnet.First + 1)
+            ? new SubnetChoice(subnet, subnet.First + 1)
             : null;
 
     /// <summary>
-    /// A local one as RFC 4193 has it: the cluster's 40 bits are the same for all its networks and, most likely, no
-    /// other cluster's.
+    /// A unique local subnet (RFC 4193). All networks of a cluster share a 40-bit global ID, hashed from its ID.
     /// </summary>
-    private static AskedSubnet? FreeSubnet6(StateSnapshot state, Cluster cluster, int number)
+    private static SubnetChoice? FreeSubnet6(StateSnapshot state, Cluster cluster, int number)
     {
         AddressBlock[] taken =
         [
@@ -233,10 +232,10 @@ public static class Subnets
             var subnet = AddressBlock.Of(
                 prefix | ((UInt128)(ushort)(number + tries) << 64), Ipv6Prefix, isIpv6: true);
             if (!taken.Any(subnet.Overlaps))
-                return new AskedSubnet(subnet, subnet.First + 1);
+                return new SubnetChoice(subnet, subnet.First + 1);
         }
         return null;
     }
 
-    private sealed record AskedSubnet(AddressBlock Subnet, UInt128 Gateway);
+    private sealed record SubnetChoice(AddressBlock Subnet, UInt128 Gateway);
 }

@@ -3,13 +3,12 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Networks;
 
 /// <summary>
-/// Gives tasks their addresses, those of a network in a row: one that is free again rests until all others had their
-/// turn, as caches and connections may still know whose it was. Who begins without a memory goes on behind the newest
-/// address that the state shows. For one thread.
+/// Allocates task addresses round-robin. A released address is reused last, because caches and connections may still
+/// refer to its previous owner. A new instance continues after the newest address in the state. Not thread-safe.
 /// </summary>
 public sealed class TaskAddresses
 {
-    private readonly Dictionary<NetworkId, AddressRows> _networks = [];
+    private readonly Dictionary<NetworkId, Cursors> _networks = [];
     private StateSnapshot _state = StateSnapshot.Empty;
     private long _run;
 
@@ -19,7 +18,7 @@ public sealed class TaskAddresses
 
     public TaskAddresses(StateSnapshot state) => Begin(state);
 
-    /// <summary>What was given until now is in the state, or has not come about.</summary>
+    /// <summary>Starts a run. Earlier allocations are either in the state or were not committed.</summary>
     public void Begin(StateSnapshot state)
     {
         (_state, _run) = (state, _run + 1);
@@ -31,43 +30,43 @@ public sealed class TaskAddresses
 
     public bool HasFree(SwarmNetwork network)
     {
-        var rows = RowsOf(network);
-        return rows.First.HasFree(_state) && rows.Second?.HasFree(_state) != false;
+        var cursors = CursorsOf(network);
+        return cursors.First.HasFree(_state) && cursors.Second?.HasFree(_state) != false;
     }
 
-    /// <summary>The next free address; nobody else gets it in this run.</summary>
+    /// <summary>Allocates the next free address for the rest of this run.</summary>
     public NetworkAddress Take(SwarmNetwork network)
     {
         Invariant.Require(HasFree(network), "the caller has checked that an address is free");
-        var rows = RowsOf(network);
+        var cursors = CursorsOf(network);
         return new NetworkAddress
         {
-            Network = network.Id, Address = rows.First.Take(), Address6 = rows.Second?.Take() ?? "",
+            Network = network.Id, Address = cursors.First.Take(), Address6 = cursors.Second?.Take() ?? "",
         };
     }
 
-    private AddressRows RowsOf(SwarmNetwork network)
+    private Cursors CursorsOf(SwarmNetwork network)
     {
-        if (!_networks.TryGetValue(network.Id, out var rows)
-            || (rows.Run != _run && rows.ExtraSubnets != network.ExtraSubnets.Length))
+        if (!_networks.TryGetValue(network.Id, out var cursors)
+            || (cursors.Run != _run && cursors.ExtraSubnets != network.ExtraSubnets.Length))
         {
             var newest = NewestOn(network.Id);
-            rows = new AddressRows(
-                new AddressRow(network.Id, AddressSpace.Of(network), newest?.Address),
-                AddressSpace.Of6(network) is { } space6 ? new AddressRow(network.Id, space6, newest?.Address6) : null,
+            cursors = new Cursors(
+                new RingCursor(network.Id, AddressSpace.Of(network), newest?.Address),
+                AddressSpace.Of6(network) is { } space6 ? new RingCursor(network.Id, space6, newest?.Address6) : null,
                 network.ExtraSubnets.Length);
-            _networks[network.Id] = rows;
+            _networks[network.Id] = cursors;
         }
-        if (rows.Run != _run)
+        if (cursors.Run != _run)
         {
-            rows.Run = _run;
-            rows.First.Begin();
-            rows.Second?.Begin();
+            cursors.Run = _run;
+            cursors.First.Begin();
+            cursors.Second?.Begin();
         }
-        return rows;
+        return cursors;
     }
 
-    /// <summary>Of the task that was made last; ended ones count, as long as they are kept.</summary>
+    /// <summary>The address of the newest task, including finished tasks that are still stored.</summary>
     private NetworkAddress? NewestOn(NetworkId network)
     {
         var services = new HashSet<ServiceId>();
@@ -86,14 +85,14 @@ public sealed class TaskAddresses
 
     /// <param name="First">IPv4</param>
     /// <param name="Second">IPv6</param>
-    private sealed record AddressRows(AddressRow First, AddressRow? Second, int ExtraSubnets)
+    private sealed record Cursors(RingCursor First, RingCursor? Second, int ExtraSubnets)
     {
         public long Run { get; set; }
     }
 
-    /// <summary>Goes round the ring of addresses, once in a run at most.</summary>
-    /// <param name="last">given before; null or empty: none</param>
-    private sealed class AddressRow(NetworkId network, AddressSpace space, string? last)
+    /// <summary>Iterates over the address ring, at most once per run.</summary>
+    /// <param name="last">the last allocated address; null or empty if none</param>
+    private sealed class RingCursor(NetworkId network, AddressSpace space, string? last)
     {
         private UInt128 _next = last is { Length: > 0 } ? space.After(AddressBlock.ParseAddress(last)) : space.At(0);
         private UInt128 _left;

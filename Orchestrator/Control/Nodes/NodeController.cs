@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Nodes;
 
-/// <summary>Takes tasks away from a node that may not run them any more, whenever the node changed.</summary>
+/// <summary>Evicts tasks that a node may no longer run, whenever the node changes.</summary>
 public sealed class NodeController : IController
 {
     /// <summary>Neither a replica that becomes ready nor the end of a restore triggers this controller.</summary>
@@ -33,7 +33,7 @@ public sealed class NodeController : IController
             ? []
             : now.TasksOf(id).Values.Select(task => task.NodeId?.Value).OfType<string>();
 
-    /// <summary>A task that came to run after its node was looked at does not know yet that it has to go.</summary>
+    /// <summary>A task that started after its drained node was reconciled is not yet marked for eviction.</summary>
     private static string? StaysOnDrained(StateSnapshot state, string key) =>
         state.Tasks.TryGetValue(key, out var task) && task.Desired <= TaskState.Complete
             && task.Status.State == TaskState.Running && NodeFitness.DrainEvictionOf(task) is null
@@ -52,17 +52,16 @@ public sealed class NodeController : IController
             if (StopPermit.Request(gate, [task], cause, out _) is { } permit)
                 evictions.Add(Change.Update(permit.Evict(task, reason)));
         var changes = evictions.Concat(Drained(context, node)).DistinctBy(change => change.Key).ToList();
-        // For the node as it was: one that got back what it lost keeps its tasks.
+        // Requires the node to be unchanged: a node that has recovered keeps its tasks.
         Change[] conditions =
             [Change.Require(node), .. gate.Conditions().ExceptBy(changes.Select(one => one.Key), one => one.Key)];
-        var parts = changes.Chunk(ControllerDecision.MostInOnePart)
+        var parts = changes.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. conditions, .. part] });
         return new ControllerDecision([.. parts], evictions.Count < unfit.Length ? context.Now + GatePoll : null);
     }
 
     /// <summary>
-    /// What runs on a drained node leaves it within the limits of its service; what has not left by the end of that
-    /// stays.
+    /// Marks a drained node's tasks to move within their services' limits. Cancels pending moves when the drain ends.
     /// </summary>
     private static IEnumerable<Change> Drained(ReconcileContext context, Node node)
     {

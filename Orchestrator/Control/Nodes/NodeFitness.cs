@@ -7,27 +7,27 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Nodes;
 
-/// <summary>Whether the node of a task still counts.</summary>
+/// <summary>Decides whether a task can stay on its node.</summary>
 internal static class NodeFitness
 {
-    /// <summary>The node is gone or does not answer: nothing will be heard of the task for now.</summary>
+    /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
     public static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id) is not { IsDown: false };
 
     /// <summary>
-    /// Nothing is heard of it, and another one in its slot would run beside it: its node is still to stop it by itself.
+    /// The task may still be running on an unreachable node that has not fenced it, so a replacement would overlap.
     /// </summary>
     public static bool MayRunOn(StateSnapshot state, ServiceTask task) => PodIdentity.AwaitsNode(state, task)
         || (task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } }
             && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task)));
 
     /// <summary>
-    /// The task must run elsewhere at once: its node is lost, or has been emptied for long enough. One that has no
-    /// other node waits for its own.
+    /// The task must be replaced now: its node is lost, or its drain deadline has passed. A task that is bound to one
+    /// node waits for that node to return.
     /// </summary>
     public static bool MustLeave(TaskPlan plan, ServiceTask task) =>
         !MayRunOn(plan.State, task) && ((task.OnlyNode is null && IsLostForLong(plan, task))
-            || (IsDrained(plan.State, task) && !MayTakeItsTime(plan, task) && !WaitsForBudget(plan, task)));
+            || (IsDrained(plan.State, task) && !MayLeaveGracefully(plan, task) && !WaitsForBudget(plan, task)));
 
     /// <summary>
     /// The task on a drained node keeps running for its budget. It would be missing for as long as the drain lasts, so
@@ -46,7 +46,7 @@ internal static class NodeFitness
         }
         if (StaysWithOwner(state, task))
             return true;
-        // A node that is down would stop the task when it returns, whatever the other replicas do by then.
+        // A down node would stop the task when it returns, regardless of the other replicas' state by then.
         return IsProtected(state, task) && (IsLost(state, task) || !plan.Admits(task, StopCause.Drain));
     }
 
@@ -71,7 +71,7 @@ internal static class NodeFitness
         AvailabilityGate.WithOwners(state, task).Skip(1).Any(owner =>
             !ReservationTable.IsLeaving(owner) && (IsGlobal(task) || !IsGlobal(owner)) && IsProtected(state, owner));
 
-    /// <summary>Nothing waits for the node any more.</summary>
+    /// <summary>The node is removed, or has been down for longer than the rescheduling delay.</summary>
     private static bool IsLostForLong(TaskPlan plan, ServiceTask task)
     {
         if (!IsLost(plan.State, task))
@@ -100,10 +100,10 @@ internal static class NodeFitness
         && !VolumeDrains.Keeps(state, node, task);
 
     /// <summary>
-    /// Its node's controller tells it to go, and from then on counts the node's deadline. Under older leaders it goes
-    /// at once.
+    /// Whether the task may leave gracefully. The node controller marks it for eviction, which starts the drain
+    /// deadline. At older format levels the task is stopped immediately.
     /// </summary>
-    private static bool MayTakeItsTime(TaskPlan plan, ServiceTask task)
+    private static bool MayLeaveGracefully(TaskPlan plan, ServiceTask task)
     {
         if (LeavesLast(plan.State, task))
             return true;
@@ -128,7 +128,7 @@ internal static class NodeFitness
 
     private static bool IsGlobal(ServiceTask task) => task is { OnlyNode: not null, Run: 0 };
 
-    /// <summary>Its only node takes no other task now: it is paused, full, unreachable or gone.</summary>
+    /// <summary>The task is bound to a node that accepts no new tasks: paused, full, unreachable or removed.</summary>
     public static bool IsHeld(StateSnapshot state, ServiceTask task) =>
         task.OnlyNode is { } only && !(state.Node(only) is { } node && node.TakesTasks);
 }

@@ -11,14 +11,12 @@ namespace Orchestrator.Control.Nodes;
 internal sealed record UnfitTask(ServiceTask Task, StopCause Cause, string Reason);
 
 /// <summary>
-/// What a node has to give back because it is not what it was: tasks whose constraints it does not meet any more, or
-/// whose units it has lost; then, where more is promised than it has, tasks of lower priority before higher, younger
-/// before older, and none that does not help. Pure.
+/// Finds the tasks to evict after a node change: first those with unmet constraints or lost named resources. If the
+/// node is still over capacity, evicts by lowest priority, then youngest, and only where that helps. Pure.
 /// </summary>
 internal static class UnfitTasks
 {
-    /// <summary>Without the running tasks that miss a constraint: their services move them within their limits.
-    /// </summary>
+    /// <summary>Omits running tasks with unmet constraints: their services move them within their limits.</summary>
     public static ImmutableArray<UnfitTask> Find(StateSnapshot state, Node node)
     {
         if (!IsDescribed(node))
@@ -40,7 +38,7 @@ internal static class UnfitTasks
                 staying.Add(occupant);
         }
         staying.Sort(Occupant.Compare);
-        unfit.AddRange(TooMany(staying, node, state.Cluster?.Spec.Overcommit ?? 0));
+        unfit.AddRange(OverCapacity(staying, node, state.Cluster?.Spec.Overcommit ?? 0));
         return unfit.ToImmutable();
     }
 
@@ -64,7 +62,7 @@ internal static class UnfitTasks
     public static bool StaysForBudget(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.HasBudget(state, task) && !HasOtherNode(state, task);
 
-    /// <summary>A node that is unreachable, or whose engine is, may lack labels and resources that it has.</summary>
+    /// <summary>If a node or its engine is unreachable, its reported labels and resources may be incomplete.</summary>
     private static bool IsDescribed(Node node) => node.IsReady && node.Description
         is { RuntimeError.Length: 0, Resources: { NanoCpus: > 0, MemoryBytes: > 0 } };
 
@@ -83,35 +81,35 @@ internal static class UnfitTasks
         return lost is null ? null : $"node {node.Description.Hostname} no longer has {lost.Kind}={lost.Unit}";
     }
 
-    /// <param name="staying">in the order in which they go</param>
-    private static IEnumerable<UnfitTask> TooMany(List<Occupant> staying, Node node, double overcommit)
+    /// <param name="staying">in eviction order</param>
+    private static IEnumerable<UnfitTask> OverCapacity(List<Occupant> staying, Node node, double overcommit)
     {
         var usage = staying.Aggregate(
             NodeUsage.None, (sum, occupant) => sum.WithTask(occupant.Spec, occupant.Holder, +1));
         var capacity = Capacities.Of(node.Description, overcommit);
-        var gone = new List<Occupant>();
+        var victims = new List<Occupant>();
         while (Excess(usage, capacity, node) is { } excess
             && staying.Find(occupant => excess(occupant.LeftBy(usage)) < excess(usage)) is { } first)
         {
             staying.Remove(first);
-            gone.Add(first);
+            victims.Add(first);
             usage = first.LeftBy(usage);
         }
-        // Who came first may not be needed beside a larger one that came later.
-        for (var at = gone.Count - 2; at >= 0; at--)
+        // An earlier victim can stay if a later, larger one frees enough.
+        for (var at = victims.Count - 2; at >= 0; at--)
         {
-            var back = usage.WithTask(gone[at].Spec, gone[at].Holder, +1);
+            var back = usage.WithTask(victims[at].Spec, victims[at].Holder, +1);
             if (Excess(back, capacity, node) is not null)
                 continue;
             usage = back;
-            gone.RemoveAt(at);
+            victims.RemoveAt(at);
         }
-        return gone.Select(occupant => new UnfitTask(
+        return victims.Select(occupant => new UnfitTask(
             occupant.Holder, StopCause.Capacity,
             $"node {node.Description.Hostname} no longer has enough capacity for its tasks"));
     }
 
-    /// <summary>Measures the first resource of which more is promised than there is; null when there is none.</summary>
+    /// <summary>Returns a selector for the first resource that is over capacity; null if there is none.</summary>
     private static Func<NodeUsage, long>? Excess(NodeUsage usage, NodeResources capacity, Node node)
     {
         if (usage.NanoCpus > capacity.NanoCpus)

@@ -112,7 +112,7 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         return at - from;
     }
 
-    private void Claim(Claimant claimant, RoomPlan plan, ServiceTask task, string reason)
+    private void Claim(Claimant claimant, EvictionPlan plan, ServiceTask task, string reason)
     {
         var made = run.Preemptions.Made.Count;
         run.Preemptions.Take(claimant.Who, plan, task, reason);

@@ -31,19 +31,19 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     }
 
     /// <summary>Prefers no victims, then victims from the queues with the highest shares, then the fewest.</summary>
-    public RoomPlan? Plan(Claimant claimant, List<Candidate> nodes, double floor)
+    public EvictionPlan? Plan(Claimant claimant, List<Candidate> nodes, double floor)
     {
         foreach (var node in nodes)
             if (preemptions.WithoutVictims(claimant.Group, node) is { } free)
                 return free;
         var donors = shares.All.Where(other => other != claimant.Queue && other.HasSurplus(floor))
             .ToDictionary(queue => queue, queue => queue.StayingLevel());
-        return nodes.Select(node => PlanOn(node, claimant, donors, floor)).OfType<RoomPlan>().Take(MaxPlans)
+        return nodes.Select(node => PlanOn(node, claimant, donors, floor)).OfType<EvictionPlan>().Take(MaxPlans)
             .OrderByDescending(plan => plan.Victims.Min(victim => donors[QueueOf(victim)])).ThenBy(plan => plan)
             .FirstOrDefault();
     }
 
-    private RoomPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double floor)
+    private EvictionPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double floor)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
         var start = preemptions.UsageBeforeVictims(claimant.Who, node);
@@ -64,7 +64,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         for (var at = chosen.Count - 1; at >= 0 && chosen.Count > 1; at--)
             if (Fits(Without(chosen.Where(unit => unit != chosen[at]))))
                 chosen.RemoveAt(at);
-        return new RoomPlan(node, [.. TasksOf(chosen)], Without(chosen));
+        return new EvictionPlan(node, [.. TasksOf(chosen)], Without(chosen));
 
         bool Fits(NodeUsage usage) => Preemptions.FitsWith(usage, claimant.Group, node);
 

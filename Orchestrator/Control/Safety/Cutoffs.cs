@@ -68,7 +68,7 @@ internal static class Cutoffs
         private AuthServer? Auth => _address is null ? null : AuthServers.Resolve(state, dependent, _address).Server;
 
         private Service? Server => _address is null
-            ? state.In(dependent.Namespace).ServiceMeant(target)
+            ? state.In(dependent.Namespace).ResolveService(target)
             : state.Service(Auth?.Service ?? new(""));
 
         public IEnumerable<string> Problems()

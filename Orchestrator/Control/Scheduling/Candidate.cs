@@ -4,12 +4,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// A node with what is set aside on it, this run's decisions included, and how it stands with one group.
-/// </summary>
+/// <summary>A node with its reservations, including this run's, and its counters for the current group.</summary>
 internal sealed class Candidate
 {
-    /// <summary>Classic Swarm's, of an engine.</summary>
+    /// <summary>An engine label of classic Swarm.</summary>
     private const string ClassicSlotsLabel = "containerslots";
 
     private long _group;
@@ -17,7 +15,7 @@ internal sealed class Candidate
     private int _leaving;
     private int _failures;
 
-    /// <param name="overcommit">share of CPU and memory that may be promised twice</param>
+    /// <param name="overcommit">the fraction by which CPU and memory may be overcommitted</param>
     public Candidate(int index, Node node, NodeUsage usage, double overcommit)
     {
         Index = index;
@@ -30,12 +28,12 @@ internal sealed class Candidate
         (IsDiskFull, IsUnderMemoryPressure) = (node.IsDiskFull, MemoryPressure.Of(node) is not null);
     }
 
-    /// <summary>Its place in the order of node ids.</summary>
+    /// <summary>The node's position when sorted by ID.</summary>
     public int Index { get; }
 
     public Node Node { get; }
 
-    /// <summary>Read from the node's labels once, because every placement asks.</summary>
+    /// <summary>Cached from the node's labels, because every placement reads it.</summary>
     public bool IsDiskFull { get; }
 
     /// <inheritdoc cref="IsDiskFull"/>
@@ -46,37 +44,37 @@ internal sealed class Candidate
     /// <summary>Current only while <see cref="NodeLoads.IsActive"/>.</summary>
     public NodeLoad? Load { get; set; }
 
-    /// <summary>What may be promised of it to tasks, all together.</summary>
+    /// <summary>The allocatable resources.</summary>
     public NodeResources Capacity { get; }
 
-    /// <summary>Decides between nodes that are alike in all else; the same in every run.</summary>
+    /// <summary>A tie-breaker that is stable across runs.</summary>
     public ulong Tie { get; }
 
-    /// <summary>Most tasks that it takes. What it runs already may be more: see <see cref="SlotsOf"/>.</summary>
+    /// <summary>The task limit for new placements. The node may already run more: see <see cref="SlotsOf"/>.</summary>
     public int Slots { get; }
 
     /// <summary>
-    /// Most tasks that it keeps. Classic Swarm's label keeps new ones away only, as it did there: it may be a leftover.
+    /// The task limit for evictions. Classic Swarm's label only blocks new tasks, as it did there; it may be stale.
     /// </summary>
     public static int SlotsOf(Node node) => SlotsIn(node.Spec.Labels, LabelNames.Slots) ?? int.MaxValue;
 
-    /// <summary>null: no limit, since the label is missing or no number.</summary>
+    /// <summary>Null (no limit) if the label is missing or invalid.</summary>
     private static int? SlotsIn(ImmutableSortedDictionary<string, string> labels, string name) =>
         int.TryParse(labels.GetValueOrDefault(name), out var slots) && slots >= 0 ? slots : null;
 
-    /// <summary>Whether anything sets it apart from nodes that know nothing of the group.</summary>
+    /// <summary>Whether the node has state specific to this group.</summary>
     public bool IsKnownTo(long group) => _group == group;
 
     /// <summary>Tasks of the group's service that hold resources here.</summary>
     public int TasksIn(long group) => _group == group ? _tasks : 0;
 
-    /// <summary>Tasks of the group's service that will stay here, as far as is known.</summary>
+    /// <summary>Tasks of the group's service on this node that are not leaving.</summary>
     public int StayingIn(long group) => _group == group ? _tasks - _leaving : 0;
 
     /// <summary>Recent failures of the group's service here.</summary>
     public int FailuresIn(long group) => _group == group ? _failures : 0;
 
-    /// <returns>whether it was unknown until now</returns>
+    /// <returns>true if the node had no state for this group yet</returns>
     public bool MakeKnown(long group)
     {
         if (_group == group)

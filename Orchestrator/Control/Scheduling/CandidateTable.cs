@@ -5,13 +5,13 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// All nodes of a state, in the order of their ids. It is carried from state to state, and notes which nodes changed,
-/// so that what was worked out of the others stays.
+/// All nodes, sorted by ID. Reused across snapshots. Records which nodes changed, so that cached results for the
+/// others stay valid.
 /// </summary>
 /// <remarks>
-/// States share what did not change between them, so a node or its usage that is the very same object needs no second
-/// look. Every <see cref="NodePool"/> reads the <see cref="Journal"/> from where it stopped: one that nobody asked for
-/// costs nothing meanwhile. A node that comes or goes moves the indexes of all others, so a new table begins then.
+/// Snapshots share unchanged objects, so reference equality detects changes. Each <see cref="NodePool"/> reads the
+/// <see cref="Journal"/> from its own position, so an unused pool costs nothing. Adding or removing a node shifts the
+/// indexes and requires a new table.
 /// </remarks>
 internal sealed class CandidateTable
 {
@@ -37,8 +37,7 @@ internal sealed class CandidateTable
     public int Count => _candidates.Length;
 
     /// <summary>
-    /// Indexes of nodes in the order in which what is placed on them changed; the complement of one whose node itself
-    /// did.
+    /// Indexes of changed nodes, in order: <c>i</c> if the node's usage changed, <c>~i</c> if the node itself did.
     /// </summary>
     public List<int> Journal { get; } = [];
 
@@ -46,11 +45,11 @@ internal sealed class CandidateTable
 
     public Candidate? Find(string node) => _byId.GetValueOrDefault(node);
 
-    /// <summary>A number for a group of tasks that no other one had.</summary>
+    /// <summary>A unique number for a group of tasks.</summary>
     public long NextGroup() => ++_groups;
 
-    /// <summary>Goes on with the next state.</summary>
-    /// <returns>false when a node came or went, or all changed: the table is of no use then</returns>
+    /// <summary>Advances to the next snapshot.</summary>
+    /// <returns>false if the set of nodes or the overcommit changed; the table must then be rebuilt</returns>
     public bool TryFollow(StateSnapshot state, UsageSnapshot? usage = null)
     {
         if (state.Nodes.Count != Count || OvercommitOf(state) != _overcommit)

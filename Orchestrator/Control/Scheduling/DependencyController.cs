@@ -5,8 +5,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Takes tasks away that share what is not there any more: their replacements go where it is then. Its keys are tasks
-/// that are shared.
+/// Evicts tasks that share the network or volumes of a task that has stopped or moved, so that their replacements
+/// follow it. The keys are the IDs of the shared tasks.
 /// </summary>
 public sealed class DependencyController : IController
 {
@@ -30,12 +30,12 @@ public sealed class DependencyController : IController
         var evictions = state.SharersOf(new TaskId(key)).Values
             .Where(sharer => SharedTasks.IsStaying(sharer) && !SharedTasks.IsThere(shared, sharer))
             .Select(sharer => Change.Update(permit.Evict(sharer, ReasonOf(sharer, key, state))));
-        var parts = evictions.Chunk(ControllerDecision.MostInOnePart)
+        var parts = evictions.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. part] });
         return new ControllerDecision([.. parts], null);
     }
 
-    /// <summary>The task itself if others share it, and what it shares: it may just have got its node.</summary>
+    /// <summary>The task itself if it is shared, and the tasks it shares: it may just have been assigned.</summary>
     private static IEnumerable<string> KeysOf(string key, StateSnapshot state)
     {
         var task = state.Tasks.GetValueOrDefault(key);

@@ -2,28 +2,27 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Which units and which ports of a node a task gets, where any of several will do.</summary>
+/// <summary>Chooses a task's generic resource units and dynamic host ports on a node.</summary>
 internal static class Grants
 {
-    /// <summary>From where a host's own programs take ports of no matter what number.</summary>
-    private const uint FirstChosen = 32_768;
+    /// <summary>The start of Linux's ephemeral port range.</summary>
+    private const uint FirstEphemeral = 32_768;
 
-    private const uint LastChosen = 60_999;
+    private const uint LastEphemeral = 60_999;
 
-    /// <summary>Ranges that end first choose first: the others have more left.</summary>
+    /// <summary>Sorted by end: the range that ends first chooses first, since the others have more options.</summary>
     /// <param name="areChosen">
-    /// ports without a number are chosen here: the engine, which else does it, has no part in those of tasks with
-    /// addresses of their own
+    /// also chooses unspecified ports. The engine normally does, but not for tasks with their own addresses.
     /// </param>
     public static IEnumerable<PortConfig> RangesOf(EndpointSpec endpoint, bool areChosen) => endpoint.Ports
         .Where(port => port.Mode == PublishMode.Host)
         .Select(port => areChosen && port.Published == 0
-            ? port with { Published = FirstChosen, PublishedEnd = LastChosen }
+            ? port with { Published = FirstEphemeral, PublishedEnd = LastEphemeral }
             : port)
         .Where(port => port.PublishedEnd > port.Published)
         .OrderBy(port => port.PublishedEnd).ThenBy(port => port.Published);
 
-    /// <summary>What can still be had of one kind. Where units have names only those count, one each.</summary>
+    /// <summary>The free amount of one kind. If the kind has named units, only those count, as 1 each.</summary>
     public static long FreeOf(string kind, NodeResources capacity, NodeUsage usage)
     {
         var (isNamed, free) = (false, 0L);
@@ -36,7 +35,7 @@ internal static class Grants
         return isNamed ? free : TotalOf(kind, capacity) - usage.Generic.GetValueOrDefault(kind);
     }
 
-    /// <summary>What there is of one kind, in use or not.</summary>
+    /// <summary>The total amount of one kind, in use or not.</summary>
     public static long TotalOf(string kind, NodeResources capacity)
     {
         var (named, counted) = (0L, 0L);
@@ -52,9 +51,9 @@ internal static class Grants
         return named > 0 ? named : counted;
     }
 
-    /// <param name="skipped">free ports to leave out of each range, as long as there are others</param>
-    /// <param name="shared">tasks there that were chosen for it already</param>
-    /// <returns>null when nothing was there to choose from</returns>
+    /// <param name="skipped">the number of free ports to skip in each range, wrapping around</param>
+    /// <param name="shared">the tasks on the node that it will share</param>
+    /// <returns>null if the task needs no grant</returns>
     public static TaskGrant? Choose(
         SpecialNodes group, Node node, NodeUsage usage, int skipped, ImmutableArray<SharedTask> shared)
     {
@@ -66,7 +65,7 @@ internal static class Grants
         return new TaskGrant { Generic = [.. generic], Ports = ports, Shared = shared };
     }
 
-    /// <summary>The lowest free number of each range, but for those that are skipped.</summary>
+    /// <summary>Chooses the lowest free port of each range after the skipped ones.</summary>
     public static bool TryChoosePorts(
         SpecialNodes group, Node node, NodeUsage usage, int skipped, out ImmutableArray<PortConfig> ports)
     {

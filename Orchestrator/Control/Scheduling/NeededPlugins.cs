@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Plugins of an engine that a task cannot do without, <c>Log/fluentd</c>.</summary>
+/// <summary>The engine plugins that a task requires, such as <c>Log/fluentd</c>.</summary>
 internal static class NeededPlugins
 {
     private const string LocalVolumes = "local";
@@ -20,7 +20,7 @@ internal static class NeededPlugins
         return [.. logs is null ? volumes : volumes.Append(logs)];
     }
 
-    /// <summary>An engine that names no plugin of the kind says nothing about it.</summary>
+    /// <summary>If an engine lists no plugin of this kind, the plugin is assumed to be present.</summary>
     public static bool IsThere(string wanted, ImmutableArray<string> plugins)
     {
         var kind = wanted[..(wanted.IndexOf('/') + 1)];

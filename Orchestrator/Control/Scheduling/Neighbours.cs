@@ -5,9 +5,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// Finds what tasks want to be near to or away from, and what they share, in the state and in what a run has placed.
-/// </summary>
+/// <summary>Resolves affinities and sharing dependencies against the state and this run's placements.</summary>
 internal sealed class Neighbours
 {
     private readonly StateSnapshot _state;
@@ -36,9 +34,9 @@ internal sealed class Neighbours
                 .Union(Placed.Of(member.Id).Select(placed => _table[placed.Node])));
     }
 
-    /// <summary>Services without whose tasks on a node a group cannot go there, or stay there.</summary>
+    /// <summary>The services whose tasks must be on a node for the group to run there.</summary>
     public IReadOnlySet<ServiceId> NeededBy(SchedulingRequest request) =>
-        SharedTasks.WithAllThatTheyNeed(
+        SharedTasks.WithDependencies(
             request.Dependencies, IndexOf(request).NeededBy(request), _state.In(request.Spec.Namespace));
 
     /// <summary>Affinities match only within the request's namespace.</summary>

@@ -8,17 +8,16 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>What the answer of a filter depends on.</summary>
+/// <summary>What a filter's result depends on.</summary>
 internal enum FilterScope
 {
-    /// <summary>No node at all: what it refuses, it refuses everywhere, and may do so from some moment of a run on.
-    /// </summary>
+    /// <summary>Independent of the node: rejects all nodes or none, and may start rejecting during a run.</summary>
     Cluster,
 
-    /// <summary>The node itself: the same through a run.</summary>
+    /// <summary>The node itself: constant during a run.</summary>
     Fixed,
 
-    /// <summary>What is placed on the node: from yes to no at some moment of a run, and not back.</summary>
+    /// <summary>The node's free capacity: can change from pass to fail during a run, but not back.</summary>
     Room,
 
     /// <summary>The group's own tasks too.</summary>
@@ -29,21 +28,21 @@ internal enum FilterScope
 }
 
 /// <summary>One reason why a node cannot take a task.</summary>
-/// <param name="Name">for the counts of a refusal</param>
-/// <param name="Passes">pure; false = this node refuses</param>
-/// <param name="Explain">the refusal in words, for a number of nodes</param>
+/// <param name="Name">identifies the filter in rejection counts</param>
+/// <param name="Passes">pure; false rejects the node</param>
+/// <param name="Explain">the rejection message for a number of nodes</param>
 internal sealed record NodeFilter(
     string Name, FilterScope Scope, Func<SpecialNodes, Candidate, bool> Passes,
     Func<SpecialNodes, int, string> Explain)
 {
-    /// <summary>After which of them it is worth asking again.</summary>
+    /// <summary>The events that trigger a retry.</summary>
     public required WakeEvents Wakes { get; init; }
 
-    /// <summary>What this one node lacks; asked only of a node that it refuses.</summary>
+    /// <summary>What a node lacks. Called only for nodes that the filter rejects.</summary>
     public required Func<SpecialNodes, Candidate, RefusalDetail> Detail { get; init; }
 }
 
-/// <summary>The filters in their order: the first that refuses a node is the reason that is told.</summary>
+/// <summary>The filters in order. The first one that rejects a node is the reported reason.</summary>
 internal static class NodeFilters
 {
     public static ImmutableArray<NodeFilter> All { get; } =
@@ -112,12 +111,12 @@ internal static class NodeFilters
             Wakes = WakeEvents.NodeContent,
             Detail = RefusalDetails.Plugins,
         },
-        new("networks", FilterScope.Fixed, CarriesNetworks, (_, n) => $"networking unavailable on {Nodes(n)}")
+        new("networks", FilterScope.Fixed, SupportsNetworks, (_, n) => $"networking unavailable on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeNetworks,
             Detail = (_, candidate) => NetworkRefusals.Node(candidate.Node),
         },
-        new("pull policy", FilterScope.Fixed, KnowsPullPolicies, (_, n) => $"unsupported pull policy on {Nodes(n)}")
+        new("pull policy", FilterScope.Fixed, SupportsPullPolicy, (_, n) => $"unsupported pull policy on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.PullPolicy(candidate),
@@ -129,13 +128,13 @@ internal static class NodeFilters
         },
         SecurityFilters.Version,
         SecurityFilters.HostAccess,
-        new("secrets and configs", FilterScope.Fixed, GivesFiles,
+        new("secrets and configs", FilterScope.Fixed, SupportsFiles,
             (_, n) => $"secrets and configs not supported on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.Files(candidate),
         },
-        new("templates", FilterScope.Fixed, KnowsConditions, (_, n) => $"unsupported template on {Nodes(n)}")
+        new("templates", FilterScope.Fixed, SupportsConditions, (_, n) => $"unsupported template on {Nodes(n)}")
         {
             Wakes = WakeEvents.NodeReady,
             Detail = (_, candidate) => RefusalDetails.Conditions(candidate),
@@ -233,7 +232,7 @@ internal static class NodeFilters
     private static bool HasPlugins(SpecialNodes group, Candidate candidate) =>
         HasPlugins(group.Request, candidate.Node);
 
-    /// <summary>A node that names none of its plugins may have any.</summary>
+    /// <summary>A node that reports no plugins is assumed to have all of them.</summary>
     public static bool HasPlugins(SchedulingRequest request, Node node) =>
         request.Plugins.IsEmpty
         || node.Description.Plugins.IsEmpty
@@ -245,7 +244,7 @@ internal static class NodeFilters
     private static bool HasAddresses(SpecialNodes group, Candidate candidate) =>
         group.Request.Networks.IsEmpty || group.Networks.FirstFull(group.Request.Networks) is null;
 
-    /// <summary>A port that every node gives to another service is free on none.</summary>
+    /// <summary>Another service's ingress port is taken on every node.</summary>
     private static bool HasPortsInCluster(SpecialNodes group, Candidate candidate)
     {
         foreach (var port in group.Request.Ports)
@@ -254,20 +253,20 @@ internal static class NodeFilters
         return true;
     }
 
-    private static bool CarriesNetworks(SpecialNodes group, Candidate candidate) =>
+    private static bool SupportsNetworks(SpecialNodes group, Candidate candidate) =>
         !group.Request.NamesNetworks || (group.Request.Networks.IsEmpty
             ? candidate.Node.Description.Networking is not null
             : candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 }
                 && (candidate.Node.Description.Networking.SupportsExtraSubnets
                     || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty)));
 
-    private static bool KnowsPullPolicies(SpecialNodes group, Candidate candidate) =>
+    private static bool SupportsPullPolicy(SpecialNodes group, Candidate candidate) =>
         Can(AgentAbilities.PullPolicies, group, candidate);
 
-    private static bool GivesFiles(SpecialNodes group, Candidate candidate) =>
+    private static bool SupportsFiles(SpecialNodes group, Candidate candidate) =>
         Can(AgentAbilities.TaskFiles, group, candidate);
 
-    private static bool KnowsConditions(SpecialNodes group, Candidate candidate) =>
+    private static bool SupportsConditions(SpecialNodes group, Candidate candidate) =>
         Can(AgentAbilities.Conditions, group, candidate)
         || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
 

@@ -1,15 +1,14 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The nodes that fit all groups with the same <see cref="PoolKey"/>, best first. Kept from group to group and from run
-/// to run: a group costs what it changes, and not a look at every node.
+/// The eligible nodes for all groups with the same <see cref="PoolKey"/>, best first. Reused across groups and runs,
+/// so placing a group does not scan every node.
 /// </summary>
 /// <remarks>
-/// Most groups have one task, and a cluster has thousands of nodes: ranking all of them for each would be most of a
-/// decision. What makes a node better is the same for all groups of a key, but for a few nodes that are special for one
-/// group, which <see cref="RankedPlacement"/> ranks by themselves. A node has a leaf when it passes the fixed filters,
-/// and is in that leaf's heap as long as it has room and is not put aside. A pool only saves work: a new one gives the
-/// same answers.
+/// Most groups have one task and a cluster may have thousands of nodes, so ranking all nodes per group would dominate
+/// the cost. Groups with the same key rank nodes identically, except for a few group-specific nodes, which
+/// <see cref="RankedPlacement"/> ranks separately. A node has a leaf if it passes the fixed filters. It is in that
+/// leaf's heap while it has capacity and is not parked. A pool is only a cache: a new one gives the same results.
 /// </remarks>
 internal sealed class NodePool
 {
@@ -22,7 +21,7 @@ internal sealed class NodePool
     private int _seenLoads;
     private int _epoch;
 
-    /// <param name="group">the first of those that ask for it</param>
+    /// <param name="group">the first group that uses the pool</param>
     public NodePool(SpecialNodes group, CandidateTable table)
     {
         (_request, _table, _seen) = (group.Request, table, table.Journal.Count);
@@ -49,7 +48,7 @@ internal sealed class NodePool
 
     public PlacementBranch Root { get; }
 
-    /// <summary>Nodes that are in the race, those put aside left out.</summary>
+    /// <summary>The number of nodes in the heaps, excluding parked ones.</summary>
     public int Count => CountOf(Root);
 
     public bool Holds(Candidate candidate) => _positions[candidate.Index] != RankedNodes.Nowhere;
@@ -66,7 +65,7 @@ internal sealed class NodePool
             yield return branch = branch.Child(_request.BranchOf(candidate.Node, level));
     }
 
-    /// <summary>Takes up what has changed since the last call, by any group.</summary>
+    /// <summary>Applies all node changes since the last call.</summary>
     public void CatchUp(SpecialNodes group)
     {
         if (_request.Demand is not null && _table.Journal.Count - _seen > _table.Count)
@@ -83,14 +82,14 @@ internal sealed class NodePool
         }
     }
 
-    /// <summary>Puts aside the leaf's best node until the next group.</summary>
+    /// <summary>Removes the leaf's best node until the next group.</summary>
     public void ParkTop(PlacementBranch leaf)
     {
         _parked.Add(leaf.Nodes.Top);
         leaf.Nodes.Remove(leaf.Nodes.Top);
     }
 
-    /// <summary>Takes back what was put aside, as far as it has room.</summary>
+    /// <summary>Returns the parked nodes that still have capacity to their heaps.</summary>
     public void Restore(SpecialNodes group)
     {
         foreach (var node in _parked)
@@ -130,7 +129,7 @@ internal sealed class NodePool
         (_epoch, _seenLoads) = (_table.Loads.Epoch, _table.Loads.Changes.Count);
     }
 
-    /// <summary>The node itself is another than it was.</summary>
+    /// <summary>Handles a change of the node itself, as opposed to its usage.</summary>
     private void Replace(SpecialNodes group, Candidate candidate)
     {
         if (_positions[candidate.Index] != RankedNodes.Nowhere)

@@ -1,12 +1,10 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>
-/// How good a node is for any group that asks the same of it: lower is better, compared part by part.
-/// </summary>
-/// <param name="Unmet">constraints that are wishes, and that it does not meet</param>
+/// <summary>A node's rank for all groups of a pool. Compared field by field; lower is better.</summary>
+/// <param name="Unmet">the number of violated soft constraints</param>
 /// <param name="Share">
-/// millionths of CPU and memory that are reserved after placing, summed over what is asked for; negative for binpack;
-/// for the usage strategy, the node's load after placing
+/// millionths of CPU and memory reserved after placement, summed over the requested resources; negative for binpack;
+/// for the usage strategy, the node's load after placement
 /// </param>
 /// <param name="Tasks">negative for binpack</param>
 internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong Tie) : IComparable<NodeRank>
@@ -35,9 +33,7 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
         return Tasks != other.Tasks ? Tasks.CompareTo(other.Tasks) : Tie.CompareTo(other.Tie);
     }
 
-    /// <summary>
-    /// As classic Swarm weighs nodes: what is not asked for does not weigh, so that then tasks are counted.
-    /// </summary>
+    /// <summary>As in classic Swarm, only requested resources count. Without any, the task count decides.</summary>
     private static long ShareAfter(SchedulingRequest request, Candidate candidate)
     {
         if (request.ReservesNothing)
@@ -45,7 +41,7 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
         return CpuAfter(request, candidate) + MemoryAfter(request, candidate);
     }
 
-    /// <summary>Millionths that are reserved after placing; 0 when none is asked for.</summary>
+    /// <summary>Millionths reserved after placement; 0 if the resource is not requested.</summary>
     public static long CpuAfter(SchedulingRequest request, Candidate candidate) => PartOf(
         request.NanoCpus, candidate.Usage.NanoCpus, candidate.Capacity.NanoCpus);
 
@@ -57,10 +53,10 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
         wanted == 0 || capacity <= 0 ? 0 : (long)(Whole * (used + wanted) / capacity);
 }
 
-/// <summary>How good a node is for the next task of one group.</summary>
-/// <param name="Failures">of the service there, when there were too many lately; else 0</param>
-/// <param name="Unmet">wishes, affinities included</param>
-/// <param name="TasksOfService">0 where it does not count</param>
+/// <summary>A node's rank for the next task of one group.</summary>
+/// <param name="Failures">the service's recent failures on the node; 0 below the threshold</param>
+/// <param name="Unmet">violated soft constraints and soft affinities</param>
+/// <param name="TasksOfService">0 if the strategy ignores it</param>
 internal readonly record struct GroupRank(int Failures, int Unmet, int TasksOfService, NodeRank Rest)
     : IComparable<GroupRank>
 {
@@ -74,14 +70,14 @@ internal readonly record struct GroupRank(int Failures, int Unmet, int TasksOfSe
             : Rest.CompareTo(other.Rest);
     }
 
-    /// <summary>What comes before an even spread over branches.</summary>
+    /// <summary>Compares the criteria that take precedence over spreading across branches.</summary>
     public int CompareGrade(GroupRank other) =>
         Failures != other.Failures ? Failures.CompareTo(other.Failures) : Unmet.CompareTo(other.Unmet);
 }
 
-/// <summary>How good a branch of the placement preferences is for the next task of one group.</summary>
-/// <param name="Best">of its nodes</param>
-/// <param name="Tasks">of the group's service in it</param>
+/// <summary>The rank of a placement preference branch for the next task of one group.</summary>
+/// <param name="Best">the rank of its best node</param>
+/// <param name="Tasks">the service's task count in the branch</param>
 internal readonly record struct BranchRank(GroupRank Best, int Tasks) : IComparable<BranchRank>
 {
     public int CompareTo(BranchRank other)

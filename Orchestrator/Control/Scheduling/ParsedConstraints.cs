@@ -4,14 +4,14 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>The constraints of a spec, taken apart.</summary>
+/// <summary>A spec's parsed constraints.</summary>
 /// <param name="Hard">null for an expression that does not parse</param>
 internal sealed record ParsedConstraints(ImmutableArray<Constraint?> Hard, ImmutableArray<Constraint> Soft)
 {
-    /// <summary>Expressions that are remembered; when there are more, all are forgotten.</summary>
-    private const int MostKnown = 4096;
+    /// <summary>The cache is cleared when it reaches this size.</summary>
+    private const int MaxCached = 4096;
 
-    private static readonly ConcurrentDictionary<string, Constraint?> Known = new(StringComparer.Ordinal);
+    private static readonly ConcurrentDictionary<string, Constraint?> Cache = new(StringComparer.Ordinal);
     private static readonly ParsedConstraints None = new([], []);
 
     public static ParsedConstraints Of(ServiceSpec spec)
@@ -35,10 +35,10 @@ internal sealed record ParsedConstraints(ImmutableArray<Constraint?> Hard, Immut
     /// <returns>null for an expression that does not parse</returns>
     public static Constraint? Parse(string text)
     {
-        if (Known.TryGetValue(text, out var known))
+        if (Cache.TryGetValue(text, out var known))
             return known;
-        if (Known.Count >= MostKnown)
-            Known.Clear();
-        return Known[text] = Constraint.TryParse(text, out var constraint, out _) ? constraint : null;
+        if (Cache.Count >= MaxCached)
+            Cache.Clear();
+        return Cache[text] = Constraint.TryParse(text, out var constraint, out _) ? constraint : null;
     }
 }

@@ -1,8 +1,7 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Nodes that have one value of what tasks are spread over; a leaf holds the nodes, one that is none the branches
-/// below.
+/// The nodes that share one value of a spread preference. A leaf holds nodes; other branches hold child branches.
 /// </summary>
 internal sealed class PlacementBranch(int[] positions)
 {
@@ -13,16 +12,16 @@ internal sealed class PlacementBranch(int[] positions)
 
     public bool IsLeaf => _children.Count == 0;
 
-    /// <summary>A leaf's nodes with room, as any group sees them.</summary>
+    /// <summary>A leaf's nodes with free capacity, ranked independently of the group.</summary>
     public RankedNodes Nodes { get; } = new(positions);
 
-    /// <summary>A leaf's nodes that stand apart with the present group. One that changed is in it again.</summary>
+    /// <summary>A leaf's nodes with a group-specific rank. A node is enqueued again when its rank changes.</summary>
     public PriorityQueue<Candidate, GroupRank> Known { get; } = new();
 
-    /// <summary>Tasks of the present group's service on nodes of this branch.</summary>
+    /// <summary>Tasks of the current group's service on nodes of this branch.</summary>
     public int Tasks { get; set; }
 
-    /// <summary>The branch below with the best node.</summary>
+    /// <summary>The child branch with the best node.</summary>
     public PlacementBranch? Choice { get; set; }
 
     public PlacementBranch Child(string value)
@@ -32,7 +31,7 @@ internal sealed class PlacementBranch(int[] positions)
         return child;
     }
 
-    /// <summary>Forgets the group before.</summary>
+    /// <summary>Resets the state of the previous group.</summary>
     public void Enter(long group)
     {
         if (_group == group)

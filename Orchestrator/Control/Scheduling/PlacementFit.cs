@@ -2,10 +2,10 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Whether a node is meant for the tasks of a spec, whatever room it has.</summary>
+/// <summary>Whether a node is eligible for a spec's tasks, ignoring free capacity.</summary>
 internal static class PlacementFit
 {
-    /// <returns>why they are not to be there; null when they may</returns>
+    /// <returns>why the node is ineligible; null if it is eligible</returns>
     public static string? ReasonAgainst(Node node, ServiceSpec spec)
     {
         var name = node.Description.Hostname;
@@ -18,7 +18,7 @@ internal static class PlacementFit
         return HasPlatform(node, spec) ? null : $"node {name} has an unsupported platform";
     }
 
-    /// <summary>The spec's constraints let its tasks be there.</summary>
+    /// <summary>Checks only the constraints and the platform.</summary>
     public static bool Allows(Node node, ServiceSpec spec) => FirstUnmet(node, spec) is null && HasPlatform(node, spec);
 
     private static string? FirstUnmet(Node node, ServiceSpec spec)

@@ -1,9 +1,9 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Places the tasks of a group anywhere, every node that fits being as likely as any other.</summary>
+/// <summary>Places a group's tasks on eligible nodes uniformly at random.</summary>
 internal sealed class RandomPlacement(SpecialNodes group, CandidateTable table, ulong seed)
 {
-    private List<Candidate> _alike = [];
+    private List<Candidate> _tied = [];
     private ulong _draws;
 
     /// <returns>null when no node is left</returns>
@@ -11,20 +11,20 @@ internal sealed class RandomPlacement(SpecialNodes group, CandidateTable table, 
     {
         while (true)
         {
-            if (_alike.Count == 0 && (_alike = WithFewestUnmet()).Count == 0)
+            if (_tied.Count == 0 && (_tied = WithFewestUnmet()).Count == 0)
                 return null;
-            var at = (int)(StableHash.Of(group.Request.Service.Value, seed + _draws++) % (ulong)_alike.Count);
-            var drawn = _alike[at];
+            var at = (int)(StableHash.Of(group.Request.Service.Value, seed + _draws++) % (ulong)_tied.Count);
+            var drawn = _tied[at];
             if (NodeFilters.All.PassAll(group, drawn))
             {
                 table.Journal.Add(drawn.Index);
-                // What it sets apart may be liked better or worse now.
+                // The placement has changed the ranks of other nodes.
                 if (group.Place(drawn).Count > 0)
-                    _alike.Clear();
+                    _tied.Clear();
                 return drawn;
             }
-            _alike[at] = _alike[^1];
-            _alike.RemoveAt(_alike.Count - 1);
+            _tied[at] = _tied[^1];
+            _tied.RemoveAt(_tied.Count - 1);
         }
     }
 

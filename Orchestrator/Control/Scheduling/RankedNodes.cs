@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A binary heap of nodes that knows where each one is, so that a changed rank moves it.</summary>
+/// <summary>An indexed binary min-heap of nodes, which supports rank updates.</summary>
 /// <param name="positions">by node index, shared by all heaps of a pool: each node is in one of them at most</param>
 internal sealed class RankedNodes(int[] positions)
 {
@@ -15,7 +15,7 @@ internal sealed class RankedNodes(int[] positions)
 
     public NodeRank TopRank => _heap[0].Rank;
 
-    /// <summary>In no order until <see cref="Order"/>.</summary>
+    /// <summary>Does not restore the heap order: call <see cref="Order"/> afterwards.</summary>
     public void Append(int node, NodeRank rank)
     {
         if (Count == _heap.Length)

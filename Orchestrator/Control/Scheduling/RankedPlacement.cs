@@ -2,11 +2,10 @@ namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Places the tasks of a group, each on the best node that is left: spread, binpack and usage.</summary>
 /// <remarks>
-/// There are two sorts of nodes. The known ones are special for this group: its service has tasks there or failed
-/// there, or an affinity matches. Each has a rank of its own. For all others those parts of a rank are equal, so they
-/// come in the order of the <see cref="NodePool"/>, which many groups share. The better of the two first ones is taken,
-/// in the branch that needs a task most; then it is known, and ranked anew. What the pool offers and the group cannot
-/// use is put aside until the next group.
+/// A "known" node has a group-specific rank: the service has tasks or failures there, or an affinity matches. All
+/// other nodes are "unknown" and keep the order of the shared <see cref="NodePool"/>. Each placement takes the better
+/// of the best known and the best unknown node, in the best-ranked branch. The chosen node becomes known and is ranked
+/// again. Pool nodes that the group cannot use are parked until the next group.
 /// </remarks>
 internal sealed class RankedPlacement
 {
@@ -14,7 +13,7 @@ internal sealed class RankedPlacement
     private readonly NodePool _pool;
     private readonly CandidateTable _table;
 
-    /// <summary>Nodes of the pool that nothing sets apart, at most: where all are known none is looked for.</summary>
+    /// <summary>An upper bound on the pool's unknown nodes. At 0 the pool is not searched.</summary>
     private int _unknown = int.MaxValue;
 
     public RankedPlacement(SpecialNodes group, NodePool pool, CandidateTable table)
@@ -46,7 +45,7 @@ internal sealed class RankedPlacement
         return best;
     }
 
-    /// <summary>The best rank in the branch, which remembers where it is; null when no node there is left.</summary>
+    /// <summary>The branch's best rank, or null if no node is left. Records the path to that node.</summary>
     private GroupRank? BestOf(PlacementBranch branch)
     {
         branch.Enter(_group.Group);
@@ -69,8 +68,8 @@ internal sealed class RankedPlacement
     {
         while (HasUnknown(leaf) && !IsUnknownAndFits(_table[leaf.Nodes.Top]))
             _pool.ParkTop(leaf);
-        while (leaf.Known.TryPeek(out var candidate, out var told)
-            && !(Fits(candidate) && _group.RankOf(candidate) == told))
+        while (leaf.Known.TryPeek(out var candidate, out var queuedRank)
+            && !(Fits(candidate) && _group.RankOf(candidate) == queuedRank))
             leaf.Known.Dequeue();
         GroupRank? unknown = HasUnknown(leaf) ? _group.RankOfUnknown(leaf.Nodes.TopRank) : null;
         if (!leaf.Known.TryPeek(out _, out var known))

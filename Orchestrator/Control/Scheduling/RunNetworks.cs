@@ -5,9 +5,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>What a run knows of the networks that tasks join and of ports that every node has, and what it gives.
-/// </summary>
-/// <param name="addresses">of this state</param>
+/// <summary>A scheduling run's view of networks and cluster-wide ports. Allocates task addresses.</summary>
+/// <param name="addresses">the allocator for this state</param>
 internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
 {
     private readonly GatewayPlacement _gateway = GatewayPorts.PlacementOf(state);
@@ -30,7 +29,7 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
     public ImmutableArray<NetworkAddress> Take(ImmutableArray<SwarmNetwork> networks) =>
         [.. networks.Select(addresses.Take)];
 
-    /// <summary>The service that has the port on every node, whatever the address, also through a domain.</summary>
+    /// <summary>The service that publishes the port on every node, on any address or through a domain.</summary>
     public Service? PublisherOf(HostPort port) =>
         state.Claims.TryGetValue(Claim.Port(port.Protocol, port.Number), out var owner)
             ? state.Service(new ServiceId(owner))

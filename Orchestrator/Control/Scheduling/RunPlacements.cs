@@ -15,8 +15,8 @@ internal sealed class RunPlacements
 
     public (ServiceTask Task, int Node) this[int at] => _all[at];
 
-    /// <param name="task">as it was before it had a node</param>
-    /// <param name="node">index of its candidate</param>
+    /// <param name="task">the task before its assignment</param>
+    /// <param name="node">the candidate's index</param>
     public void Add(ServiceTask task, int node) => _all.Add((task, node));
 
     /// <summary>Latest first.</summary>

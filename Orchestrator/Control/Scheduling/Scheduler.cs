@@ -6,8 +6,8 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A task and the node it goes to.</summary>
-/// <param name="Grant">what of the node is its own; null when nothing was to be chosen</param>
+/// <summary>The assignment of a task to a node.</summary>
+/// <param name="Grant">the node's units, ports and shared tasks granted to it; null if it needs none</param>
 public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null)
 {
     /// <summary>An address on each of its networks.</summary>
@@ -24,10 +24,10 @@ public sealed record Refused(ServiceTask Task, string Reason)
     public Nomination? Nomination { get; init; }
 }
 
-/// <summary>Tasks of a service are next to each other; those that were not tried again are left out.</summary>
+/// <summary>A service's tasks are adjacent. Pending tasks that were not retried are omitted.</summary>
 public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, ImmutableArray<Refused> Refused)
 {
-    /// <summary>Each for one of the refused.</summary>
+    /// <summary>Each preemption is for one of the refused tasks.</summary>
     public ImmutableArray<Preempted> Preempted { get; init; } = [];
 
     /// <summary>When to decide again for tasks that wait for a delay to pass.</summary>
@@ -35,9 +35,8 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
 }
 
 /// <summary>
-/// Where each waiting task goes. Pure: the same state, moment and seed give the same decision. What it keeps between
-/// two decisions only saves work; but of equally good addresses it gives one that others did not just have. For one
-/// thread.
+/// Assigns pending tasks to nodes. The same state, time and seed give the same decision. The data kept between
+/// decisions is only a cache, except that it avoids recently used addresses. Not thread-safe.
 /// </summary>
 public sealed class Scheduler
 {
@@ -52,12 +51,12 @@ public sealed class Scheduler
     /// </summary>
     public TimeSpan StackDelay { get; init; }
 
-    /// <summary>What could let something fit that fitted nowhere in the last decision.</summary>
+    /// <summary>The events that could unblock a task that the last decision could not place.</summary>
     public WakeEvents Awaited { get; private set; } = WakeEvents.All;
 
-    /// <param name="now">failures of tasks are counted back from here</param>
-    /// <param name="seed">what the strategy random draws from</param>
-    /// <param name="happened">since the last decision: what waits for other events is not tried again</param>
+    /// <param name="now">the end of the window for recent task failures</param>
+    /// <param name="seed">for the random strategy</param>
+    /// <param name="happened">the events since the last decision; tasks that await others are not retried</param>
     public SchedulingDecision Decide(
         StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents happened = WakeEvents.All,
         UsageSnapshot? usage = null)
@@ -89,11 +88,11 @@ public sealed class Scheduler
         Awaited = _waiting.Values.Aggregate(WakeEvents.None, (all, wakes) => all | wakes);
         return run.ToDecision(tasks);
 
-        bool Waits(Range range, WakeEvents events) => GoesOnWaiting(tasks.AsSpan(range), state, former, events);
+        bool Waits(Range range, WakeEvents events) => StaysPending(tasks.AsSpan(range), state, former, events);
     }
 
-    /// <summary>Tries the service again at the next decision whatever happens: it is not what it was.</summary>
-    /// <returns>whether anything of it waited</returns>
+    /// <summary>Forces a retry of a changed service at the next decision.</summary>
+    /// <returns>whether it had pending tasks</returns>
     public bool Forget(ServiceId service)
     {
         var revisions = _waiting.Keys.Where(key => key.Service == service).ToArray();
@@ -103,10 +102,10 @@ public sealed class Scheduler
     }
 
     /// <summary>
-    /// Nothing that refused it changed, and all its tasks say why they wait. One that pushes others out is always
-    /// tried: its claim on the room that they leave is made anew in each decision.
+    /// True if no awaited event occurred and all the group's tasks have a stored reason. A group that may preempt is
+    /// always retried, because each decision must renew its claim on the freed capacity.
     /// </summary>
-    private bool GoesOnWaiting(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
+    private bool StaysPending(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> former, WakeEvents happened)
     {
         var key = (group[0].ServiceId, group[0].Revision);
@@ -119,18 +118,18 @@ public sealed class Scheduler
         return true;
     }
 
-    /// <summary>Equal tasks together; who matters most comes first, then who waits longest.</summary>
-    /// <param name="tasks">those of a service together; brought into the order of revisions and slots</param>
+    /// <summary>Groups identical tasks. Highest priority first, then longest pending.</summary>
+    /// <param name="tasks">with each service's tasks adjacent; sorted in place by revision and slot</param>
     private static List<TaskGroup> GroupsOf(ServiceTask[] tasks, StateSnapshot state, Func<Range, bool> skip)
     {
         // A growing list would leave large arrays behind, which only a full collection frees.
         var services = 0;
-        for (var at = 0; at < tasks.Length; at = EndOf(tasks, at, AreOfOneService))
+        for (var at = 0; at < tasks.Length; at = EndOf(tasks, at, HaveSameService))
             services++;
         var groups = new List<TaskGroup>(services);
         for (int start = 0, end; start < tasks.Length; start = end)
         {
-            end = EndOf(tasks, start, AreOfOneService);
+            end = EndOf(tasks, start, HaveSameService);
             if (end - start > 1)
                 Array.Sort(tasks, start, end - start, BySlot);
             for (int from = start, to; from < end; from = to)
@@ -155,14 +154,13 @@ public sealed class Scheduler
     }
 
     /// <summary>
-    /// Those that are to be packed change places with each other: of those that matter as much what is larger comes
-    /// first, and the small fill its gaps.
+    /// Reorders the binpack groups among themselves: largest first within a priority, so that small ones fill the gaps.
     /// </summary>
     private static void PackLargestFirst(List<TaskGroup> groups, CandidateTable table)
     {
-        int[] places = [.. Enumerable.Range(0, groups.Count)
+        int[] positions = [.. Enumerable.Range(0, groups.Count)
             .Where(at => groups[at].Request.Strategy == SchedulingStrategy.Binpack)];
-        if (places.Length < 2)
+        if (positions.Length < 2)
             return;
         var (cpus, memory) = (0.0, 0.0);
         foreach (var candidate in table.All)
@@ -172,13 +170,13 @@ public sealed class Scheduler
         }
         double SizeOf(SchedulingRequest request) =>
             (request.NanoCpus / (cpus + 1)) + (request.MemoryBytes / (memory + 1));
-        TaskGroup[] sorted = [.. places.Select(at => groups[at]).OrderByDescending(group => group.Priority.Level)
+        TaskGroup[] sorted = [.. positions.Select(at => groups[at]).OrderByDescending(group => group.Priority.Level)
             .ThenByDescending(group => SizeOf(group.Request))];
-        for (var at = 0; at < places.Length; at++)
-            groups[places[at]] = sorted[at];
+        for (var at = 0; at < positions.Length; at++)
+            groups[positions[at]] = sorted[at];
     }
 
-    private static bool AreOfOneService(ServiceTask a, ServiceTask b) => a.ServiceId == b.ServiceId;
+    private static bool HaveSameService(ServiceTask a, ServiceTask b) => a.ServiceId == b.ServiceId;
 
     private static int EndOf(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> areAlike)
     {
@@ -196,8 +194,8 @@ public sealed class Scheduler
     });
 }
 
-/// <summary>Equal tasks of one decision: those from <paramref name="From"/> to before <paramref name="To"/>.</summary>
-/// <param name="Since">when the first was made, in ticks</param>
+/// <summary>The identical tasks at indexes [<paramref name="From"/>, <paramref name="To"/>).</summary>
+/// <param name="Since">the first task's creation time, in ticks</param>
 internal readonly record struct TaskGroup(SchedulingRequest Request, long Since, int From, int To)
     : IComparable<TaskGroup>
 {

@@ -10,12 +10,12 @@ public sealed class SchedulingController : IController
     private const string Pending = "pending";
 
     /// <summary>
-    /// Assignments proposed together, by their rows: one that lost its race costs only its part another look, and no
-    /// log entry grows without bound. Smaller ones cost more: each names its nodes, and copies what it changes.
+    /// The size of one transaction of assignments. Splitting bounds log entries and the work lost to a conflict.
+    /// Smaller parts cost more: each one lists its nodes and copies the state that it changes.
     /// </summary>
     private const int PartBytes = 4 << 20;
 
-    /// <summary>Of an assigned task; ids, moments and a message of ours.</summary>
+    /// <summary>The estimated size of an assigned task: IDs, timestamps and a status message.</summary>
     private const int RowBytes = 400;
 
     private const int AttemptBytes = 16;
@@ -23,15 +23,15 @@ public sealed class SchedulingController : IController
     /// <summary>The id of a network, and the longest addresses of both families.</summary>
     private const int AddressBytes = 90;
 
-    /// <summary>A node whose row has changed voids the part.</summary>
-    private const int MostNodesInOnePart = 2000;
+    /// <summary>A concurrent change to any one node rejects the whole part.</summary>
+    private const int MaxNodesPerPart = 2000;
 
-    /// <summary>Reasons proposed together; they may be long.</summary>
-    private const int MostReasonsInOnePart = 500;
+    /// <summary>Pending reasons can be long.</summary>
+    private const int MaxReasonsPerPart = 500;
 
     private readonly Scheduler _scheduler = new() { StackDelay = TimeSpan.FromSeconds(2) };
 
-    /// <summary>Since the last decision; at first it is not known what did.</summary>
+    /// <summary>The events since the last decision. Initially unknown, so all are assumed.</summary>
     private WakeEvents _happened = WakeEvents.All;
 
     private StateSnapshot _decidedOn = StateSnapshot.Empty;
@@ -63,10 +63,10 @@ public sealed class SchedulingController : IController
             }
             else
                 _happened |= SchedulingEvents.Of(key, change.Snapshot, before);
-            // What was there when it was decided may have gone and come back between the two.
+            // A change may have been reverted between the snapshots, so also compare with the last decision's state.
             if (_decidedOn.Index > before.Index)
                 _happened |= SchedulingEvents.Of(key, change.Snapshot, _decidedOn);
-            if (SchedulingEvents.IsLabelledOtherwise(key, change.Snapshot, before))
+            if (SchedulingEvents.IsRelabelled(key, change.Snapshot, before))
                 isNew |= _scheduler.Forget(new ServiceId(key.Key));
         }
         return isNew || (_happened & _scheduler.Awaited) != 0 ? [Pending] : [];
@@ -74,7 +74,7 @@ public sealed class SchedulingController : IController
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
-        // What was placed and could not be written has held room that others were refused for.
+        // Uncommitted placements held capacity for which other tasks may have been refused.
         if (!_lastPlaced.All(placed => context.State.Task(placed.Task.Id)?.NodeId == placed.Node.Id))
             _happened = WakeEvents.All;
         var decision = _scheduler.Decide(
@@ -82,11 +82,11 @@ public sealed class SchedulingController : IController
         (_happened, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
         var placed = InParts(decision.Placed).Select(part => Assign(part, context.Now));
         var preempted = decision.Preempted.Select(made => Evict(made, RefusalOf(made.For, decision), context.Now));
-        var making = decision.Preempted.Select(made => made.For.Id).ToHashSet();
+        var preemptors = decision.Preempted.Select(made => made.For.Id).ToHashSet();
         var refused = decision.Refused
             .Where(refusal => (refusal.Task.Status.Error != refusal.Reason
-                || refusal.Task.Nomination != refusal.Nomination) && !making.Contains(refusal.Task.Id))
-            .Chunk(MostReasonsInOnePart)
+                || refusal.Task.Nomination != refusal.Nomination) && !preemptors.Contains(refusal.Task.Id))
+            .Chunk(MaxReasonsPerPart)
             .Select(part => Explain(part, context.Now));
         return new ControllerDecision([.. placed, .. preempted, .. refused], decision.WakeAt);
     }
@@ -100,7 +100,7 @@ public sealed class SchedulingController : IController
             bytes += RowBytes + (AttemptBytes * (placed[at].Task.Restart?.Attempts.Length ?? 0))
                 + (AddressBytes * placed[at].Addresses.Length) + (RowBytes * placed[at].Volumes.Length);
             nodes.Add(placed[at].Node);
-            if (bytes < PartBytes && nodes.Count < MostNodesInOnePart && at + 1 < placed.Length)
+            if (bytes < PartBytes && nodes.Count < MaxNodesPerPart && at + 1 < placed.Length)
                 continue;
             yield return placed[start..(at + 1)];
             (start, bytes) = (at + 1, 0);
@@ -108,9 +108,7 @@ public sealed class SchedulingController : IController
         }
     }
 
-    /// <summary>
-    /// Holds only for the nodes as they were: one that was drained or removed meanwhile gets nothing.
-    /// </summary>
+    /// <summary>Requires the nodes to be unchanged, so a node drained or removed meanwhile gets no task.</summary>
     private static Transaction Assign(ImmutableArray<Placed> part, DateTimeOffset now)
     {
         var status = new TaskStatus
@@ -135,7 +133,7 @@ public sealed class SchedulingController : IController
         return new Transaction { Changes = [.. nodes, .. volumes, .. tasks] };
     }
 
-    /// <summary>Nobody is pushed out for a task that waits no more, or for a node that is not what it was.</summary>
+    /// <summary>Commits only if the pending task and the node are unchanged.</summary>
     private static Transaction Evict(Preempted made, Refused refused, DateTimeOffset now) => new()
     {
         Changes =
@@ -152,7 +150,7 @@ public sealed class SchedulingController : IController
     private static Transaction Explain(Refused[] part, DateTimeOffset now) =>
         new() { Changes = [.. part.Select(refused => WithReason(refused, now))] };
 
-    /// <summary>It waits since the moment that its status has, whatever the reason is meanwhile.</summary>
+    /// <summary>Keeps the status timestamp, which records since when the task is pending.</summary>
     private static Change WithReason(Refused refused, DateTimeOffset now) => Change.Update(refused.Task with
     {
         Meta = refused.Task.Meta.Touched(now),

@@ -6,8 +6,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// What a change means for tasks that wait: in a full cluster they wait for long, looking for a place for them costs,
-/// and most changes cannot help them. Pure.
+/// Maps state changes to wake events. In a full cluster tasks stay pending for long, retrying them is expensive, and
+/// most changes cannot help them. Pure.
 /// </summary>
 internal static class SchedulingEvents
 {
@@ -18,7 +18,7 @@ internal static class SchedulingEvents
         Table.Services =>
             OfService(now.Services.GetValueOrDefault(key.Key), before.Services.GetValueOrDefault(key.Key)),
         Table.Clusters => OfCluster(now.Cluster, before.Cluster),
-        // An address is free again, as after a task.
+        // A removed container releases its address, like a finished task.
         Table.Containers => now.Containers.ContainsKey(key.Key) ? WakeEvents.None : WakeEvents.TaskEnds,
         Table.Standalones => WakeEvents.TaskEnds | WakeEvents.TaskPlaced,
         Table.GatewaySettings => WakeEvents.TaskEnds,
@@ -35,18 +35,18 @@ internal static class SchedulingEvents
     public static bool StartsWaiting(ServiceTask? task, ServiceTask? old) => Waits(task) && !Waits(old);
 
     /// <summary>
-    /// What its tasks are called, others may want to be near to; what matters less than it did may be pushed out.
+    /// A new name or label may satisfy another task's affinity. A changed priority may allow preemption.
     /// </summary>
     private static WakeEvents OfService(Service? service, Service? old)
     {
-        var happened = GivesBack(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
-        if (!AreOtherwise(service, old))
+        var happened = Releases(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
+        if (!LabelsDiffer(service, old))
             return happened;
         return LevelOf(service) == LevelOf(old) ? happened | WakeEvents.TaskPlaced : WakeEvents.All;
     }
 
-    /// <summary>An address or a port of every node that was the service's own.</summary>
-    private static bool GivesBack(Service? old, Service? service) => old is not null
+    /// <summary>Whether the service has released a virtual IP or a cluster-wide port.</summary>
+    private static bool Releases(Service? old, Service? service) => old is not null
         && (old.VirtualAddresses.Except(service?.VirtualAddresses ?? []).Any()
             || old.PrimaryAddresses.Except(service?.PrimaryAddresses ?? []).Any()
             || (GatewayOptions.Domains.IsSet(old.Spec)
@@ -55,12 +55,12 @@ internal static class SchedulingEvents
 
     private static int LevelOf(Service? service) => service is null ? 0 : Priority.Of(service.Spec).Level;
 
-    /// <summary>A service is new, gone, or has another name or other labels, as priority is one.</summary>
-    public static bool IsLabelledOtherwise(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
+    /// <summary>Whether a service was created, removed, renamed or relabelled. Priority is a label too.</summary>
+    public static bool IsRelabelled(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
         key.Table == Table.Services
-        && AreOtherwise(now.Services.GetValueOrDefault(key.Key), before.Services.GetValueOrDefault(key.Key));
+        && LabelsDiffer(now.Services.GetValueOrDefault(key.Key), before.Services.GetValueOrDefault(key.Key));
 
-    private static bool AreOtherwise(Service? service, Service? old) =>
+    private static bool LabelsDiffer(Service? service, Service? old) =>
         service is null || old is null || service.Spec.Name != old.Spec.Name
         || !service.Spec.Labels.SequenceEqual(old.Spec.Labels)
         || !service.Spec.Template.Container.Labels.SequenceEqual(old.Spec.Template.Container.Labels);
@@ -68,10 +68,10 @@ internal static class SchedulingEvents
     public static WakeEvents OfTask(ServiceTask? task, ServiceTask? old)
     {
         var happened = WakeEvents.None;
-        // It may have got its node and ended since the state before.
+        // The task may have been both assigned and finished since the previous snapshot.
         if (!Holds(task) && (Holds(old) || (Waits(old) && task is not { NodeId: null })))
             happened |= WakeEvents.TaskEnds;
-        // Others may wait until it has a node; also when it gives up waiting for one, they are looked at again.
+        // Dependent tasks are retried when this one is assigned, or otherwise stops being pending.
         if ((task?.NodeId is not null && task.NodeId != old?.NodeId) || (Waits(old) && !Waits(task)))
             happened |= WakeEvents.TaskPlaced;
         // A task that shares this one is not placed while it is suspended.
@@ -96,45 +96,45 @@ internal static class SchedulingEvents
             return WakeEvents.NodeNetworks | WakeEvents.Volumes | WakeEvents.Queues; // its tasks end separately
         if (old is null || (node.TakesTasks && !old.TakesTasks))
             return WakeEvents.All;
-        var (says, said) = (node.Description, old.Description);
-        if (says.Abilities != said.Abilities)
-            return WakeEvents.All; // upgraded: it came back as another one
+        var (current, previous) = (node.Description, old.Description);
+        if (current.Abilities != previous.Abilities)
+            return WakeEvents.All; // the node was upgraded
         var happened = WakeEvents.None;
-        if (!Same(says.Resources, said.Resources) || !Same(says.Reserved, said.Reserved))
+        if (!Same(current.Resources, previous.Resources) || !Same(current.Reserved, previous.Reserved))
             happened |= WakeEvents.Capacity;
         if (node.TakesTasks != old.TakesTasks || QueueShares.IsCounted(node) != QueueShares.IsCounted(old))
             happened |= WakeEvents.Queues;
-        if (IsCalledOtherwise(node, old))
+        if (AttributesDiffer(node, old))
             happened |= WakeEvents.NodeLabels;
-        if (!says.Images.SequenceEqual(said.Images) || !says.Plugins.SequenceEqual(said.Plugins))
+        if (!current.Images.SequenceEqual(previous.Images) || !current.Plugins.SequenceEqual(previous.Plugins))
             happened |= WakeEvents.NodeContent;
-        if (says.Networking != said.Networking || node.Number != old.Number
+        if (current.Networking != previous.Networking || node.Number != old.Number
             || node.IsDown != old.IsDown)
             happened |= WakeEvents.NodeNetworks;
         if (node.Status.State != old.Status.State || node.Spec.Availability != old.Spec.Availability
-            || says.Volumes?.IsFromBackup != said.Volumes?.IsFromBackup
-            || !(says.Volumes?.Volumes ?? []).SequenceEqual(said.Volumes?.Volumes ?? []))
+            || current.Volumes?.IsFromBackup != previous.Volumes?.IsFromBackup
+            || !(current.Volumes?.Volumes ?? []).SequenceEqual(previous.Volumes?.Volumes ?? []))
             happened |= WakeEvents.Volumes;
         return happened;
     }
 
-    /// <summary>The same node, but constraints may hold there now that did not, or the other way round.</summary>
-    public static bool MayFitOtherwise(Node node, Node old) =>
-        IsCalledOtherwise(node, old) || node.TakesTasks != old.TakesTasks;
+    /// <summary>Whether a change to the node may affect its eligibility for tasks.</summary>
+    public static bool MayChangeFit(Node node, Node old) =>
+        AttributesDiffer(node, old) || node.TakesTasks != old.TakesTasks;
 
     private static bool Same(NodeResources one, NodeResources other) =>
         one.NanoCpus == other.NanoCpus && one.MemoryBytes == other.MemoryBytes
         && one.Generic.SequenceEqual(other.Generic);
 
-    /// <summary>Anything that an expression can name.</summary>
-    private static bool IsCalledOtherwise(Node node, Node old) =>
+    /// <summary>Compares all attributes that a constraint can reference.</summary>
+    private static bool AttributesDiffer(Node node, Node old) =>
         node.Spec.Role != old.Spec.Role || node.Status.Address != old.Status.Address
         || node.Description.Hostname != old.Description.Hostname
         || node.Description.Platform != old.Description.Platform
         || !node.Spec.Labels.SequenceEqual(old.Spec.Labels)
         || !node.Description.EngineLabels.SequenceEqual(old.Description.EngineLabels);
 
-    /// <summary>Tokens and the like are in that row too.</summary>
+    /// <summary>The cluster row also changes for unrelated reasons, such as tokens.</summary>
     private static WakeEvents OfCluster(Cluster? cluster, Cluster? old) =>
         WakeEvents.Volumes | (cluster?.Spec.Overcommit == old?.Spec.Overcommit ? WakeEvents.None : WakeEvents.Capacity);
 }

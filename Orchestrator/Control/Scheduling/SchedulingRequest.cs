@@ -1,6 +1,7 @@
 using System.Text;
 using Orchestrator.Control.Scheduling.Loads;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Scheduling;
@@ -8,7 +9,7 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>What a group of equal tasks asks of a node, worked out once for all of them.</summary>
+/// <summary>The node requirements of a group of identical tasks, computed once.</summary>
 internal sealed class SchedulingRequest
 {
     private static readonly NodeResources Nothing = new();
@@ -57,7 +58,7 @@ internal sealed class SchedulingRequest
                 && state.Network(new(attachment.Network))?.IsVisibleIn(spec.Namespace) != true)?.Network;
     }
 
-    /// <summary>Of the service's newest template.</summary>
+    /// <summary>The request for the service's current template.</summary>
     public static SchedulingRequest Of(Service service, StateSnapshot state) => new(
         service.Id, service.TemplateRevision, state.Revision(service.Id, service.TemplateRevision)!.Spec, state);
 
@@ -82,17 +83,17 @@ internal sealed class SchedulingRequest
 
     public long MemoryBytes => _reserved.MemoryBytes;
 
-    /// <summary>None of a kind, as some people's files have it, asks for nothing.</summary>
+    /// <summary>Omits entries with a count of 0, which some stack files contain.</summary>
     public ImmutableArray<GenericResource> Generic { get; }
 
     public bool ReservesNothing => NanoCpus == 0 && MemoryBytes == 0 && Generic.IsEmpty;
 
     /// <summary>
-    /// Expressions that do not parse were refused by the API; one that slips through is null, and met by no node.
+    /// The API rejects invalid expressions. One that is stored anyway is null here, and matches no node.
     /// </summary>
     public ImmutableArray<Constraint?> Constraints { get; }
 
-    /// <summary>Constraints that a node had better meet.</summary>
+    /// <summary>The soft constraints.</summary>
     public ImmutableArray<Constraint> Wishes { get; }
 
     public ImmutableArray<Platform> Platforms { get; }
@@ -101,13 +102,13 @@ internal sealed class SchedulingRequest
 
     public ImmutableArray<HostPort> Ports { get; }
 
-    /// <summary>Ranges of ports: one free number of each is enough.</summary>
+    /// <summary>The task needs one free port from each range.</summary>
     public ImmutableArray<PortConfig> PortRanges { get; }
 
     /// <summary>Networks on which each task needs an address.</summary>
     public ImmutableArray<SwarmNetwork> Networks { get; }
 
-    /// <summary>The first of them whose traffic may leave no host as it is.</summary>
+    /// <summary>The first encrypted network, or null.</summary>
     public SwarmNetwork? EncryptedNetwork
     {
         get
@@ -119,13 +120,13 @@ internal sealed class SchedulingRequest
         }
     }
 
-    /// <summary>Id of a network that was removed or unshared since the tasks were made; null for none.</summary>
+    /// <summary>The ID of a network that was removed or unshared since the tasks were created, or null.</summary>
     public string? LostNetwork { get; }
 
-    /// <summary>Its node must understand what it is told of networks, also where they are the node's own.</summary>
+    /// <summary>The node must support networking, even for node-local networks.</summary>
     public bool NamesNetworks => !Networks.IsEmpty || !Spec.Template.Networks.IsEmpty;
 
-    /// <summary>What its node's version of swarmnet must be able to do.</summary>
+    /// <summary>The features that the node's agent must support.</summary>
     public AgentAbilities Needs { get; }
 
     public bool HasPodFieldsInFiles { get; }
@@ -136,22 +137,22 @@ internal sealed class SchedulingRequest
 
     public ImmutableArray<Dependency> Dependencies { get; }
 
-    /// <summary>What the tasks are spread over before nodes, outermost first.</summary>
+    /// <summary>The spread preferences, outermost first.</summary>
     public ImmutableArray<NodeAttribute> Branches { get; }
 
-    /// <param name="level">of <see cref="Branches"/>, from 0</param>
+    /// <param name="level">an index into <see cref="Branches"/></param>
     public string BranchOf(Node node, int level) => Branches[level].ValueOf(node) ?? "";
 
-    /// <summary>How many of the wishes the node does not meet: fewer is better, before all else.</summary>
+    /// <summary>The number of soft constraints that the node violates.</summary>
     public int UnmetWishes(Node node)
     {
         var unmet = 0;
-        foreach (var wish in Wishes)
-            unmet += wish.Holds(node) ? 0 : 1;
+        foreach (var soft in Wishes)
+            unmet += soft.Holds(node) ? 0 : 1;
         return unmet;
     }
 
-    /// <summary>Requests with equal ones ask the same of a node, but for what depends on their own tasks.</summary>
+    /// <summary>Requests with equal keys have the same node requirements, apart from group-specific ones.</summary>
     public PoolKey PoolKey
     {
         get
@@ -164,7 +165,7 @@ internal sealed class SchedulingRequest
             isPlain = isPlain && Platforms.IsEmpty && Plugins.IsEmpty && Generic.IsEmpty && !NamesNetworks
                 && Needs == AgentAbilities.None && Restrictions == HostRestrictions.None && !hasMounts && !isPushed;
             var rest = isPlain ? "" : Joined(
-                Constraints.Select(constraint => constraint?.Text ?? ""), Wishes.Select(wish => wish.Text),
+                Constraints.Select(constraint => constraint?.Text ?? ""), Wishes.Select(soft => soft.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
@@ -174,7 +175,7 @@ internal sealed class SchedulingRequest
         }
     }
 
-    /// <summary>Texts of which no two lists of lists make the same.</summary>
+    /// <summary>An unambiguous encoding of a list of lists.</summary>
     private static string Joined(params ReadOnlySpan<IEnumerable<string>> lists)
     {
         var text = new StringBuilder();
@@ -188,6 +189,6 @@ internal sealed class SchedulingRequest
     }
 }
 
-/// <param name="Rest">all else that is asked, as text</param>
+/// <param name="Rest">all other requirements, encoded as text</param>
 internal readonly record struct PoolKey(
     SchedulingStrategy Strategy, long NanoCpus, long MemoryBytes, int DemandClass, string Rest);

@@ -6,7 +6,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>One pass over the waiting tasks; what it places counts at once for what it places next.</summary>
+/// <summary>One pass over the pending tasks. Each placement is visible to the following ones.</summary>
 internal sealed class SchedulingRun(
     StateSnapshot state, RunNetworks networks, NodePools pools, DateTimeOffset now, ulong seed)
 {
@@ -47,7 +47,7 @@ internal sealed class SchedulingRun(
 
     public void WakeAt(DateTimeOffset moment) => _wakeAt = _wakeAt < moment ? _wakeAt : moment;
 
-    /// <summary>Asks for another decision at the moment if it has not come yet.</summary>
+    /// <summary>Schedules another decision if the time is still in the future.</summary>
     public bool IsDue(DateTimeOffset moment)
     {
         if (moment > now)
@@ -55,46 +55,46 @@ internal sealed class SchedulingRun(
         return moment <= now;
     }
 
-    /// <summary>Places tasks of one service and revision; when one does not fit, none of those after it does.</summary>
-    /// <param name="tasks">all that wait, the same at every call</param>
-    /// <returns>what could let those fit that do not; none when all are placed</returns>
-    public WakeEvents Place(ServiceTask[] tasks, TaskGroup these)
+    /// <summary>Places tasks of one service revision. If one does not fit, the remaining ones do not either.</summary>
+    /// <param name="tasks">all pending tasks; the same array in every call</param>
+    /// <returns>the events that could unblock the unplaced tasks; none if all are placed</returns>
+    public WakeEvents Place(ServiceTask[] tasks, TaskGroup batch)
     {
         if (Retained.IsEmpty)
-            return PlaceGroup(tasks, these);
-        var service = these.Request.Service;
-        var due = tasks[these.From..these.To].Where(task => task.Restart is not null && Volumes.HoldOf(task) is null)
+            return PlaceGroup(tasks, batch);
+        var service = batch.Request.Service;
+        var due = tasks[batch.From..batch.To].Where(task => task.Restart is not null && Volumes.HoldOf(task) is null)
             .Select(task => task.Id).ToHashSet();
         Retained.LendTo(service, task => task.ServiceId == service ? due.Contains(task.Id) : due.Count > 0);
-        var wakes = PlaceGroup(tasks, these);
+        var wakes = PlaceGroup(tasks, batch);
         // Retained resources become free without the end of a task.
         return wakes.HasFlag(WakeEvents.TaskEnds) ? wakes | WakeEvents.TaskPlaced | WakeEvents.Volumes : wakes;
     }
 
-    private WakeEvents PlaceGroup(ServiceTask[] tasks, TaskGroup these)
+    private WakeEvents PlaceGroup(ServiceTask[] tasks, TaskGroup batch)
     {
         Array.Resize(ref _nodes, tasks.Length);
-        var needed = these.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(these.Request);
-        var group = these.IsWholeService
-            ? new SpecialNodes(these.Request, _table, _neighbours, networks)
-            : StandingOf(these.Request);
-        if (tasks[these.From].OnlyNode is not null)
-            return PlaceEachOnItsNode(tasks, these, group, needed);
-        for (var at = these.From - these.Earlier; at < these.To; at++)
+        var needed = batch.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(batch.Request);
+        var group = batch.IsWholeService
+            ? new SpecialNodes(batch.Request, _table, _neighbours, networks)
+            : StandingOf(batch.Request);
+        if (tasks[batch.From].OnlyNode is not null)
+            return PlaceEachOnItsNode(tasks, batch, group, needed);
+        for (var at = batch.From - batch.Earlier; at < batch.To; at++)
             if (NodeOfOutgoing(tasks[at]) is { } node)
                 group.AddLeaving(node.Value);
-        if (Volumes.AppliesTo(these.Request.Service, these.Request.Spec))
-            return PlaceWithData(tasks, these, group, needed);
-        var place = PlacementOf(group, these);
-        for (var next = these.From; next < these.To; next++)
+        if (Volumes.AppliesTo(batch.Request.Service, batch.Request.Spec))
+            return PlaceWithData(tasks, batch, group, needed);
+        var place = PlacementOf(group, batch);
+        for (var next = batch.From; next < batch.To; next++)
         {
             if (IsPossible(group) && place() is { } node)
             {
-                Note(tasks, next, node, group, needed);
+                Record(tasks, next, node, group, needed);
                 continue;
             }
             var reason = RefusalReason.Of(group, _table);
-            Block(tasks, [.. Enumerable.Range(next, these.To - next)], these.Priority, group, reason.Text);
+            Block(tasks, [.. Enumerable.Range(next, batch.To - next)], batch.Priority, group, reason.Text);
             return reason.Wakes;
         }
         return WakeEvents.None;
@@ -102,28 +102,28 @@ internal sealed class SchedulingRun(
 
     /// <summary>Tasks with data are placed first, so that the others are spread around them.</summary>
     private WakeEvents PlaceWithData(
-        ServiceTask[] tasks, TaskGroup these, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+        ServiceTask[] tasks, TaskGroup batch, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
     {
-        if (Volumes.HasNewVolume(tasks[these.From]) && WaitsForStack(these.Request.Spec))
+        if (Volumes.HasNewVolume(tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
             return WakeEvents.None;
         var wakes = WakeEvents.None;
-        var free = Enumerable.Range(these.From, these.To - these.From).Where(at => !DecideByData(at)).ToList();
+        var free = Enumerable.Range(batch.From, batch.To - batch.From).Where(at => !DecideByData(at)).ToList();
         if (free.Count == 0)
             return wakes;
-        var place = PlacementOf(group, these);
+        var place = PlacementOf(group, batch);
         var (bound, refused) = (new List<int>(), new List<int>());
         foreach (var at in free)
             if (!Volumes.Locate(tasks[at]).Required.IsEmpty)
                 bound.Add(at); // an earlier task of this loop has bound the volume that they share
             else if (refused.Count == 0 && IsPossible(group) && place() is { } node)
-                Note(tasks, at, node, group, needed);
+                Record(tasks, at, node, group, needed);
             else
                 refused.Add(at);
         if (refused.Count > 0)
         {
             var reason = RefusalReason.Of(group, _table);
             wakes |= reason.Wakes | WakeEvents.Volumes;
-            Block(tasks, [.. refused], these.Priority, group, reason.Text);
+            Block(tasks, [.. refused], batch.Priority, group, reason.Text);
         }
         bound.ForEach(at => DecideByData(at));
         return wakes;
@@ -137,14 +137,14 @@ internal sealed class SchedulingRun(
             {
                 _table.Journal.Add(best.Index);
                 group.Place(best);
-                Note(tasks, at, best, group, needed);
+                Record(tasks, at, best, group, needed);
             }
             else if (!data.Required.IsEmpty)
             {
                 var reason = data.Refusal(group, _table);
                 wakes |= reason.Wakes;
                 if (nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only)
-                    Block(tasks, [at], these.Priority, group, reason.Text, only);
+                    Block(tasks, [at], batch.Priority, group, reason.Text, only);
                 else
                     _refused.Add(at, reason.Text);
             }
@@ -166,8 +166,7 @@ internal sealed class SchedulingRun(
     private static bool IsWaivedOnReturn(NodeFilter filter) => filter.Name is "ready" or "disk";
 
     /// <summary>
-    /// The slot's last node is worth waiting for: it has only missed a heartbeat, or the task's own predecessor is in
-    /// the way.
+    /// Whether to wait for the slot's last node: it has only missed a heartbeat, or the task's predecessor blocks it.
     /// </summary>
     private bool IsFreeSoon(Candidate node, ServiceTask task, SpecialNodes group) =>
         Volumes.LastRunOf(task)?.Eviction is null && Volumes.LastNodeOf(task) == node.Node.Id
@@ -184,12 +183,12 @@ internal sealed class SchedulingRun(
         return true;
     }
 
-    /// <summary>Tasks that have one node to go to: what refuses one says nothing of the others.</summary>
+    /// <summary>Places tasks that are each bound to one node, and so are rejected independently.</summary>
     private WakeEvents PlaceEachOnItsNode(
-        ServiceTask[] tasks, TaskGroup these, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+        ServiceTask[] tasks, TaskGroup batch, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
     {
         var wakes = WakeEvents.None;
-        for (var next = these.From; next < these.To; next++)
+        for (var next = batch.From; next < batch.To; next++)
         {
             if (Volumes.HoldOf(tasks[next]) is { } held)
             {
@@ -202,22 +201,22 @@ internal sealed class SchedulingRun(
             {
                 _table.Journal.Add(node.Index);
                 group.Place(node);
-                Note(tasks, next, node, group, needed);
+                Record(tasks, next, node, group, needed);
                 continue;
             }
             var reason = RefusalReason.OnItsNode(group, node);
             wakes |= reason.Wakes | WakeEvents.Volumes; // the end of a restore makes its task preemptible
-            // Nobody is pushed out for a task whose node is gone.
+            // A task whose node was removed preempts nothing.
             if (node is null)
                 _refused.Add(next, reason.Text);
             else
-                Block(tasks, [next], these.Priority, group, reason.Text, node);
+                Block(tasks, [next], batch.Priority, group, reason.Text, node);
         }
         return wakes;
     }
 
-    /// <param name="needed">services that the group shares something of; null for none</param>
-    private void Note(
+    /// <param name="needed">the services that the group depends on; null if none</param>
+    private void Record(
         ServiceTask[] tasks, int at, Candidate node, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
     {
         _nodes[at] = node;
@@ -233,7 +232,7 @@ internal sealed class SchedulingRun(
         _neighbours.Placed.Add(tasks[at], node.Index);
     }
 
-    /// <summary>Nothing refuses the group on all nodes: any one tells.</summary>
+    /// <summary>Checks the cluster-scoped filters, which give the same result for any node.</summary>
     private bool IsPossible(SpecialNodes group) =>
         _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
 
@@ -247,15 +246,15 @@ internal sealed class SchedulingRun(
             _refused.Add(at, reason);
         if ((Blocked is null && !priority.MayEvict) || !IsPossible(group))
             return;
-        var who = new Preemptor(group, priority, _neighbours.NeededBy(group.Request))
+        var preemptor = new Preemptor(group, priority, _neighbours.NeededBy(group.Request))
         {
             Only = only, HasQueue = Blocked is not null,
         };
         var blocked = Array.ConvertAll(indexes, at => tasks[at]);
         if (Blocked is not null)
-            Blocked.Add(new BlockedTasks(who, blocked, indexes, reason));
+            Blocked.Add(new BlockedTasks(preemptor, blocked, indexes, reason));
         else
-            foreach (var (at, text) in indexes.Zip(_preemptions.MakeRoom(who, blocked, reason)))
+            foreach (var (at, text) in indexes.Zip(_preemptions.MakeRoom(preemptor, blocked, reason)))
                 _refused[at] = text;
     }
 
@@ -282,7 +281,7 @@ internal sealed class SchedulingRun(
         };
     }
 
-    /// <summary>As the next task of the group finds the nodes.</summary>
+    /// <summary>The group's per-node state, including this run's placements and claims.</summary>
     public SpecialNodes StandingOf(SchedulingRequest request)
     {
         var group = new SpecialNodes(request, _table, _neighbours, networks).Read(state, now);
@@ -305,10 +304,10 @@ internal sealed class SchedulingRun(
         return old.Eviction is { Gentle: true } || old.Revision != task.Revision ? old.NodeId : null;
     }
 
-    private Func<Candidate?> PlacementOf(SpecialNodes group, TaskGroup these)
+    private Func<Candidate?> PlacementOf(SpecialNodes group, TaskGroup batch)
     {
         if (group.Request.Strategy == SchedulingStrategy.Random)
-            return new RandomPlacement(group, _table, seed + ((ulong)these.Earlier << 32)).PlaceNext;
+            return new RandomPlacement(group, _table, seed + ((ulong)batch.Earlier << 32)).PlaceNext;
         return new RankedPlacement(group, pools.For(group), _table).PlaceNext;
     }
 }

@@ -8,11 +8,11 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// How nodes stand with one group of tasks: its service's tasks there, its failures, its affinities, what it shares.
+/// The per-node state of one task group: its service's tasks and failures, its affinities and its dependencies.
 /// </summary>
 internal sealed class SpecialNodes
 {
-    /// <summary>From so many on, within <see cref="FailureWindow"/>, a node comes after all that do better.</summary>
+    /// <summary>With this many failures within <see cref="FailureWindow"/>, a node ranks last.</summary>
     public const int ManyFailures = 3;
 
     /// <summary>
@@ -44,13 +44,13 @@ internal sealed class SpecialNodes
         (_affinities, _dependencies) = (neighbours.AffinitiesOf(request), neighbours.DependenciesOf(request));
         if (_affinities != GroupAffinities.None)
             foreach (var node in _affinities.NodesApart())
-                Know(table[node]);
+                Track(table[node]);
         foreach (var node in _dependencies.NodesOfFirst())
-            Know(table[node]);
+            Track(table[node]);
         foreach (var node in neighbours.NodesOfMembers(request))
         {
             _members ??= [];
-            _members[Know(node)] = _members.GetValueOrDefault(node) + 1;
+            _members[Track(node)] = _members.GetValueOrDefault(node) + 1;
         }
     }
 
@@ -58,22 +58,22 @@ internal sealed class SpecialNodes
 
     public RunNetworks Networks { get; }
 
-    /// <summary>Of the task that is being placed: the slots of one group may have different volumes.</summary>
+    /// <summary>The data location of the current task. Slots of one group may have different volumes.</summary>
     public DataLocation Data { get; set; } = DataLocation.Anywhere;
 
     /// <summary>Null for a service that has no earlier tasks.</summary>
     public PressureAllowance? Pressure { get; private set; }
 
-    /// <summary>A number that no other group of the table has, from 1.</summary>
+    /// <summary>The group's unique number within the table, from 1.</summary>
     public long Group => _group;
 
-    /// <summary>Nodes that anything sets apart.</summary>
+    /// <summary>The nodes with group-specific state.</summary>
     public IReadOnlyList<Candidate> Known => _known;
 
-    /// <summary>Of the task that was placed last.</summary>
+    /// <summary>The grant of the last placed task.</summary>
     public TaskGrant? LastGrant { get; private set; }
 
-    /// <summary>Where the service has tasks in the state, and where it failed lately.</summary>
+    /// <summary>Loads the service's task counts and recent failures from the state.</summary>
     public SpecialNodes Read(StateSnapshot state, DateTimeOffset now)
     {
         Pressure = new PressureAllowance(state, _table);
@@ -85,47 +85,46 @@ internal sealed class SpecialNodes
         return this;
     }
 
-    /// <summary>Tasks of the service that hold resources.</summary>
+    /// <summary>Counts tasks of the service that hold resources on the node.</summary>
     public void AddTasks(string node, int count)
     {
         if (_table.Find(node) is { } candidate)
-            Know(candidate).AddTasks(count);
+            Track(candidate).AddTasks(count);
     }
 
-    /// <summary>One of the service's tasks there is being replaced: it counts for limits, not for the spread.</summary>
+    /// <summary>Records a task that is being replaced. It counts for limits, but not for the spread.</summary>
     public void AddLeaving(string node)
     {
         if (_table.Find(node) is { } candidate)
-            Know(candidate).AddLeaving();
+            Track(candidate).AddLeaving();
     }
 
-    /// <summary>Ended tasks of the service.</summary>
     private void AddFailures(IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {
         foreach (var task in tasks)
             if (task.Revision == Request.Revision && now - task.Status.Timestamp < FailureWindow
                 && task.NodeId is { } node && _table.Find(node.Value) is { } candidate)
-                Know(candidate).AddFailure();
+                Track(candidate).AddFailure();
     }
 
-    /// <summary>One of the group's tasks goes there.</summary>
-    /// <returns>other nodes that stand otherwise with the group than they did</returns>
+    /// <summary>Records the placement of one of the group's tasks.</summary>
+    /// <returns>the other nodes whose rank has changed</returns>
     public IReadOnlyList<Candidate> Place(Candidate candidate)
     {
-        // A port that something else holds there fails each time: the next try takes another.
+        // Skips one port per failure: a port held by another process would fail every time.
         LastGrant = Grants.Choose(this, candidate.Node, candidate.Usage, candidate.FailuresIn(_group),
             _dependencies.Choose(candidate));
         Occupy(candidate, LastGrant);
-        var unmet = _affinities.UnmetWishesOfUnknown;
+        var unmet = _affinities.DefaultUnmetSoftCount;
         var changed = _affinities.Place(candidate);
         foreach (var node in changed)
-            Know(_table[node]);
-        // A wish that everybody met until now sets all back that do not meet it.
-        return unmet != _affinities.UnmetWishesOfUnknown ? _known : Candidates(changed);
+            Track(_table[node]);
+        // A soft affinity that all nodes met until now lowers the rank of every node without a match.
+        return unmet != _affinities.DefaultUnmetSoftCount ? _known : Candidates(changed);
     }
 
-    /// <summary>Keeps room for one of the group's tasks on a node that others are about to leave.</summary>
-    /// <param name="left">its usage when they have gone</param>
+    /// <summary>Reserves capacity for one of the group's tasks on a node where other tasks are stopping.</summary>
+    /// <param name="left">the node's usage after they have stopped</param>
     public void Claim(Candidate candidate, NodeUsage left)
     {
         var grant = Grants.Choose(this, candidate.Node, left, skipped: 0, _dependencies.Choose(candidate));
@@ -136,38 +135,38 @@ internal sealed class SpecialNodes
     /// <summary>Counts an earlier claim of the service, whose resources are in the node's usage already.</summary>
     public void AddClaim(Candidate candidate)
     {
-        Know(candidate).AddTasks(1);
+        Track(candidate).AddTasks(1);
         AddToAffinities(candidate);
     }
 
     public int TasksOn(Candidate candidate) => candidate.TasksIn(_group);
 
-    /// <summary>What an even spread counts.</summary>
+    /// <summary>The task count used for spreading.</summary>
     public int StayingOn(Candidate candidate) => candidate.StayingIn(_group);
 
     public bool IsKnown(Candidate candidate) => candidate.IsKnownTo(_group);
 
-    /// <summary>Only <see cref="Known"/> nodes can meet the affinities, or have what is shared.</summary>
+    /// <summary>Only <see cref="Known"/> nodes can satisfy the affinities or dependencies.</summary>
     public bool IsBound => _affinities.AreBound || !_dependencies.IsEmpty;
 
     public bool MeetsAffinities(Candidate candidate) => _affinities.AreMet(candidate);
 
-    /// <summary>Null when one of them is no expression: no node meets it then.</summary>
+    /// <summary>Also null if a node is rejected only because an affinity does not parse.</summary>
     public Affinity? UnmetAffinity(Candidate candidate) => _affinities.FirstUnmet(candidate);
 
     public bool MeetsDependencies(Candidate candidate) => _dependencies.AreMet(candidate);
 
-    /// <summary>Only of a node that does not meet them all.</summary>
+    /// <summary>Call only for a node with an unmet dependency.</summary>
     public Sources UnmetDependency(Candidate candidate) => _dependencies.FirstUnmet(candidate)!;
 
     public GroupRank RankOf(Candidate candidate) =>
         RankOf(candidate, NodeRank.Of(Request, candidate),
             _affinities.UnmetWishes(candidate) + (_dependencies.IsFull(candidate) ? 1 : 0));
 
-    /// <summary>Of a node that nothing sets apart.</summary>
-    /// <param name="rank">as all groups see it</param>
+    /// <summary>The rank of a node without group-specific state.</summary>
+    /// <param name="rank">its rank in the pool</param>
     public GroupRank RankOfUnknown(NodeRank rank) =>
-        new(0, rank.Unmet + _affinities.UnmetWishesOfUnknown, 0, rank with { Unmet = 0 });
+        new(0, rank.Unmet + _affinities.DefaultUnmetSoftCount, 0, rank with { Unmet = 0 });
 
     private GroupRank RankOf(Candidate candidate, NodeRank rank, int unmet)
     {
@@ -190,7 +189,7 @@ internal sealed class SpecialNodes
     private void AddToAffinities(Candidate candidate)
     {
         foreach (var node in _affinities.Place(candidate))
-            Know(_table[node]);
+            Track(_table[node]);
     }
 
     private void Occupy(Candidate candidate, TaskGrant? grant)
@@ -198,12 +197,12 @@ internal sealed class SpecialNodes
         candidate.Usage = candidate.Usage.With(Request.Spec, grant, +1);
         if (_table.Loads.IsActive)
             _table.Loads.Add(candidate, Request);
-        Know(candidate).AddTasks(1);
+        Track(candidate).AddTasks(1);
     }
 
     private Candidate[] Candidates(List<int> nodes) => nodes.Count == 0 ? [] : [.. nodes.Select(node => _table[node])];
 
-    private Candidate Know(Candidate candidate)
+    private Candidate Track(Candidate candidate)
     {
         if (candidate.MakeKnown(_group))
             _known.Add(candidate);

@@ -1,30 +1,30 @@
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>What can make a node fit that did not.</summary>
+/// <summary>Events that can make a pending task schedulable.</summary>
 [Flags]
 public enum WakeEvents
 {
     None = 0,
 
-    /// <summary>A node joins, comes back, is activated, or its runtime answers again.</summary>
+    /// <summary>A node joins, returns or is activated, or its runtime recovers.</summary>
     NodeReady = 1,
 
-    /// <summary>A task ends or leaves its node; or anything else gives back an address or a port.</summary>
+    /// <summary>A task ends or leaves its node, or an address or a port is released.</summary>
     TaskEnds = 2,
 
-    /// <summary>A node has more to offer than it had.</summary>
+    /// <summary>A node's capacity changes.</summary>
     Capacity = 4,
 
-    /// <summary>A node is called or labelled otherwise, or moved.</summary>
+    /// <summary>A node's name, labels, address or other attributes change.</summary>
     NodeLabels = 8,
 
-    /// <summary>A task is placed, or waits no more for that, or a service is labelled otherwise.</summary>
+    /// <summary>A task is placed or stops being pending, or a service's labels change.</summary>
     TaskPlaced = 16,
 
-    /// <summary>A node has another image or plugin.</summary>
+    /// <summary>A node's images or plugins change.</summary>
     NodeContent = 32,
 
-    /// <summary>A node carries networks, or encrypts, as it did not before; or one is gone that did not.</summary>
+    /// <summary>A node gains networking or encryption support, or a node without it goes away.</summary>
     NodeNetworks = 64,
 
     /// <summary>A volume changed, or a node or setting that decides whether a task waits for its volume.</summary>

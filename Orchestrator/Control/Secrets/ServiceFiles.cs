@@ -3,13 +3,13 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Secrets;
 
-/// <summary>The secrets and configs that a service names. Pure.</summary>
+/// <summary>The secrets and configs that a service references. Pure.</summary>
 public static class ServiceFiles
 {
     public static IEnumerable<Service> UsersOf(StateSnapshot state, TaskFile file) =>
         state.Claims.StartingWith(Claim.OnFile(file.Id)).Select(claim => state.Services[claim.Value]);
 
-    /// <summary>The spec with each of its references as <paramref name="change"/> has it.</summary>
+    /// <summary>Applies <paramref name="change"/> to each reference in the spec.</summary>
     public static ServiceSpec With(ServiceSpec spec, Func<FileReference, FileReference> change) =>
         Replaced(spec, references => [.. references.Select(change)]);
 
@@ -29,8 +29,8 @@ public static class ServiceFiles
         Found(spec.Template.AllSecrets(), state.Secrets)
             .Concat(Found(spec.Template.AllConfigs(), state.Configs)).OfType<TaskFile>();
 
-    /// <summary>Clients name each by its id and its name, and mean nothing else.</summary>
-    /// <returns>for the user: which are not there; null when all are</returns>
+    /// <summary>Both the ID and the name of each reference must match.</summary>
+    /// <returns>a user-facing error that lists the missing ones; null if all exist</returns>
     public static string? ProblemOf(StateSnapshot state, ServiceSpec spec) =>
         ProblemOf("secret", spec.Template.AllSecrets(), state.Secrets)
         ?? ProblemOf("config", spec.Template.AllConfigs(), state.Configs);

@@ -6,13 +6,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// One task on each node that is meant for the service. A node that does not answer keeps its task: there is no other
-/// place for it, and it may well run.
+/// Keeps one task on each eligible node for global services and jobs. An unreachable node keeps its task, which
+/// cannot move elsewhere and may still be running.
 /// </summary>
 internal static class Coverage
 {
-    /// <param name="run">of a job; else 0</param>
-    /// <param name="template">revision of new tasks, whose constraints count for all</param>
+    /// <param name="run">the job's run number; 0 for a service</param>
+    /// <param name="template">the revision for new tasks; its constraints apply to all tasks</param>
     public static void Apply(TaskPlan plan, ServiceId service, ulong run, ulong template)
     {
         var spec = plan.State.Revision(service, template)!.Spec;
@@ -20,16 +20,16 @@ internal static class Coverage
         Fill(plan, run, template, spec);
     }
 
-    /// <summary>Each node that can run a task of the job's run has had it, however it ended.</summary>
+    /// <summary>Whether the run's task has finished on every eligible node, with any outcome.</summary>
     public static bool IsThrough(TaskPlan plan, ServiceId service, JobRun run)
     {
         var spec = plan.State.Revision(service, run.Template)!.Spec;
-        var over = plan.Wanted.Where(task => task.Run == run.Number && Restarts.IsLast(plan.State, task))
+        var finished = plan.Wanted.Where(task => task.Run == run.Number && Restarts.IsLast(plan.State, task))
             .Select(task => task.OnlyNode)
             .Concat(plan.Done.Where(done => done.Run == run.Number).Select(done => done.Node)).ToHashSet();
-        var goesOn = plan.Wanted.Any(task => task.Run == run.Number && task.Status.State.HoldsResources()
+        var isRunning = plan.Wanted.Any(task => task.Run == run.Number && task.Status.State.HoldsResources()
             && !NodeFitness.IsLost(plan.State, task));
-        return !goesOn && over.Count > 0 && plan.State.Nodes.Values.All(node => over.Contains(node.Id)
+        return !isRunning && finished.Count > 0 && plan.State.Nodes.Values.All(node => finished.Contains(node.Id)
             || !node.TakesTasks || PlacementFit.ReasonAgainst(node, spec) is not null);
     }
 

@@ -2,21 +2,21 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>A slot of a service, or its place on a node, whose task has failed and has not run well since.</summary>
-/// <param name="Newest">the task that is there now; the failed one itself, when no other follows</param>
-/// <param name="Failed">the last that failed; null when it is kept no more</param>
-/// <param name="Times">in a row</param>
-/// <param name="Again">when <see cref="Newest"/> may start; null when no other follows</param>
+/// <summary>A slot, or a global service's node, whose task failed and has not run stably since.</summary>
+/// <param name="Newest">the current task; the failed one if there is no replacement</param>
+/// <param name="Failed">the last failed task; null if it was pruned</param>
+/// <param name="Times">the number of consecutive failures</param>
+/// <param name="Again">when <see cref="Newest"/> may start; null if there is no replacement</param>
 internal sealed record FailingSlot(ServiceTask Newest, ServiceTask? Failed, int Times, DateTimeOffset? Again)
 {
-    /// <summary>Who failed most often comes first.</summary>
+    /// <summary>Most failures first.</summary>
     public static IReadOnlyList<FailingSlot> Of(StateSnapshot state, ServiceId service, DateTimeOffset now) =>
     [
         .. state.TasksOf(service).Values.Select(task => Of(state, task, now)).OfType<FailingSlot>()
             .OrderByDescending(slot => slot.Times).ThenBy(slot => slot.Newest.Key, StringComparer.Ordinal),
     ];
 
-    /// <returns>null when its slot is well, or has a newer task</returns>
+    /// <returns>null if the slot is healthy or has a newer task</returns>
     public static FailingSlot? Of(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
         var before = task.Restart?.Failures ?? 0;

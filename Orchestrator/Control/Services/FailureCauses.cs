@@ -71,5 +71,5 @@ internal static class FailureCauses
         StartGate.ReasonToWait(state, service) is null
             ? UpdateGate.Awaited(state, service)
             : ServiceOptions.DependsOn.Of(service.Spec)
-                .Select(after => state.In(service.Namespace).ServiceMeant(after.Service)).OfType<Service>();
+                .Select(after => state.In(service.Namespace).ResolveService(after.Service)).OfType<Service>();
 }

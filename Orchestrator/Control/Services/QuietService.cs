@@ -5,16 +5,16 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// What a look at a service finds nearly always while its tasks start: there is nothing to do. One pass over the
-/// tasks shows it, where the steps of a reconciliation make some ten.
+/// A fast path for the common case that a service needs no changes, as while its tasks start. It makes one pass over
+/// the tasks; a full reconciliation makes about ten.
 /// </summary>
 internal static class QuietService
 {
     /// <summary>
-    /// Each slot has its one task, of the newest template, not ended and on a node that is there; none waits for a
-    /// moment or for another task.
+    /// True if each slot has exactly one live task of the current template, no task's node is down or drained, and no
+    /// task waits for a delay or another task.
     /// </summary>
-    /// <param name="historyLimit">tasks of a slot that are kept</param>
+    /// <param name="historyLimit">the number of tasks kept per slot</param>
     public static bool Is(StateSnapshot state, Service service, int historyLimit)
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated
@@ -26,15 +26,15 @@ internal static class QuietService
         if ((ulong)tasks.Count < replicas)
             return false;
         var (kept, wanted, count) = (new int[replicas], new bool[replicas], 0UL);
-        var most = historyLimit < 0 ? int.MaxValue : Math.Max(historyLimit, 1);
+        var maxKept = historyLimit < 0 ? int.MaxValue : Math.Max(historyLimit, 1);
         foreach (var task in tasks.Values)
         {
             var slot = task.Slot - 1;
-            if ((ulong)slot >= replicas || ++kept[slot] > most)
+            if ((ulong)slot >= replicas || ++kept[slot] > maxKept)
                 return false;
             if (task.Desired == TaskState.Shutdown && task.Status.State.IsTerminal())
                 continue;
-            if (wanted[slot] || !IsWell(state, service, task))
+            if (wanted[slot] || !IsSettled(state, service, task))
                 return false;
             wanted[slot] = true;
             count++;
@@ -42,7 +42,7 @@ internal static class QuietService
         return count == replicas;
     }
 
-    private static bool IsWell(StateSnapshot state, Service service, ServiceTask task) =>
+    private static bool IsSettled(StateSnapshot state, Service service, ServiceTask task) =>
         task is { Desired: TaskState.Running, Eviction: null, OnlyNode: null, Run: 0 }
         && task.Revision == service.TemplateRevision && !task.Status.State.IsTerminal()
         && (task.NodeId is not { } id

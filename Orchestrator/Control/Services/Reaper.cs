@@ -5,14 +5,14 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Ends what can never run, forgets what is over, and keeps a short history of each slot.</summary>
+/// <summary>Ends tasks that can never run, deletes removed tasks, and trims each slot's history.</summary>
 internal static class Reaper
 {
     public static void Apply(TaskPlan plan, int historyLimit)
     {
         foreach (var task in plan.Tasks)
         {
-            if (IsHomeless(plan, task))
+            if (IsOnRemovedNode(plan, task))
                 plan.Observe(task, TaskState.Orphaned, "the node was removed");
             else if (IsOrphan(plan, task))
                 plan.Observe(task, TaskState.Orphaned, "the node has been down for too long");
@@ -21,7 +21,7 @@ internal static class Reaper
         }
         foreach (var task in plan.Tasks.Where(task => task.Desired == TaskState.Remove && IsOver(task)))
             plan.Delete(task);
-        // Most services have no history, and are looked at whenever one of their tasks says something.
+        // Most services have no history, and this runs on every task status update.
         if (historyLimit >= 0 && plan.Tasks.Any(IsHistory))
             foreach (var slot in plan.Tasks.GroupBy(task => task.Place))
                 TrimHistory(plan, slot, historyLimit);
@@ -32,7 +32,7 @@ internal static class Reaper
         var newestFirst = slot.OrderByDescending(task => task.Meta.CreatedAt)
             .ThenBy(task => task.Id.Value, StringComparer.Ordinal).ToLookup(task => task.Desired <= TaskState.Complete);
         var (wanted, past) = (newestFirst[true], newestFirst[false]);
-        // Why one has failed is worth more than that another was replaced.
+        // Failed tasks are more informative than tasks that were only replaced.
         var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
         foreach (var old in bestFirst.Skip(limit - wanted.Count()))
             if (IsHistory(old) && !IsNeededForReturn(plan, old, wanted)
@@ -55,7 +55,7 @@ internal static class Reaper
 
     private static bool IsOver(ServiceTask task) => task.Status.State.IsTerminal();
 
-    private static bool IsHomeless(TaskPlan plan, ServiceTask task) =>
+    private static bool IsOnRemovedNode(TaskPlan plan, ServiceTask task) =>
         !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
 
     private static bool IsOrphan(TaskPlan plan, ServiceTask task)
@@ -65,14 +65,14 @@ internal static class Reaper
         if (plan.State.Node(id) is not { Status: { State: NodeState.Down } status }
             || PodIdentity.AwaitsNode(plan.State, task))
             return false;
-        var patience = Defaults.OrphanAfter;
+        var timeout = Defaults.OrphanAfter;
         if (task.Desired <= TaskState.Complete && plan.State.Service(task.ServiceId) is { } service)
         {
             if (Rescheduling.Of(service.Spec, plan.State.Cluster?.Spec) is not { } wait)
                 return false;
-            patience = wait > patience ? wait : patience;
+            timeout = wait > timeout ? wait : timeout;
         }
-        var orphanAt = status.Since + patience;
+        var orphanAt = status.Since + timeout;
         if (orphanAt > plan.Now)
             plan.WakeAt(orphanAt);
         return orphanAt <= plan.Now;

@@ -2,9 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>
-/// What is left to do for a service that is gone: stop its tasks, then forget them, its revisions and its hooks.
-/// </summary>
+/// <summary>Cleans up a removed service: stops its tasks, then deletes them, its revisions and webhooks.</summary>
 internal static class Removal
 {
     /// <summary>The tasks of dependents trigger no reconciliation of a removed service.</summary>

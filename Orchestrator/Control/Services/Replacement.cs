@@ -36,7 +36,7 @@ internal static class Replacement
         }
     }
 
-    /// <summary>What has ended stays so unless the policy wants it again, whatever becomes of its node.</summary>
+    /// <summary>Only the restart policy restarts a finished task, regardless of its node's state.</summary>
     private static void AfterEnd(TaskPlan plan, UpdateProgress progress, ServiceTask task)
     {
         if (task.Status.State == TaskState.Orphaned)
@@ -47,19 +47,18 @@ internal static class Replacement
 
     private static void Restart(TaskPlan plan, UpdateProgress progress, ServiceTask task, RestartRecord restart)
     {
-        // Another template is not to blame for what ended this one: it need not wait.
+        // A different template did not cause this failure, so it skips the restart delay.
         if (NodeFitness.MustLeave(plan, task) || progress.TemplateFor(task) != task.Revision)
             Replace(plan, progress, task, Move(task, plan.Now));
         else if (task.Status.State == TaskState.Rejected && restart.NotBefore > plan.Now)
-            // Its replacement would be prepared at once and be rejected just as fast: here the preparing has to wait.
+            // A replacement would be prepared and rejected immediately, so its creation is delayed instead.
             plan.WakeAt(restart.NotBefore);
         else
             Replace(plan, progress, task, restart);
     }
 
     /// <summary>
-    /// New tasks where none is wanted yet. Each starts when the one before it is gone, whose ports and volumes it
-    /// needs.
+    /// Creates tasks for empty slots. Each starts after its predecessor has stopped and released ports and volumes.
     /// </summary>
     public static void Fill(TaskPlan plan, IEnumerable<TaskSlot> places, ulong template)
     {
@@ -70,11 +69,11 @@ internal static class Replacement
                 place, template, stopping[place].FirstOrDefault() is { } former ? Move(former, plan.Now) : null);
     }
 
-    /// <summary>Not the task's fault: no delay, and its record of failures goes on unchanged.</summary>
+    /// <summary>A replacement without a failure: adds no delay and keeps the failure history.</summary>
     internal static RestartRecord Move(ServiceTask task, DateTimeOffset now) => new()
     {
         Replaces = task.Id,
-        // A task that still waits for its delay goes on waiting elsewhere.
+        // A pending restart delay carries over.
         NotBefore = task.Restart is { } waiting && waiting.NotBefore > now ? waiting.NotBefore : now,
         Failures = task.Restart?.Failures ?? 0,
         Attempts = task.Restart?.Attempts ?? [],

@@ -11,19 +11,18 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>The history of a service's specs: how it goes on, how long it is, and the way back in it.</summary>
+/// <summary>A service's revision history: adding revisions, pruning them, and rolling back.</summary>
 internal static class Revisions
 {
-    /// <summary>What an update says while nothing is wrong with it.</summary>
     public const string InProgress = "update in progress";
 
-    /// <summary>What a rollback says that nothing has failed for.</summary>
+    /// <summary>The status message of a manually requested rollback.</summary>
     public const string AskedFor = ReleasedTexts.RollbackRequested;
 
-    /// <summary>Newest revisions that stay although no task runs them.</summary>
-    private const int Kept = 10;
+    /// <summary>The number of newest revisions kept even if no task uses them.</summary>
+    private const int KeptRevisions = 10;
 
-    /// <summary>A new service, with its first revision.</summary>
+    /// <summary>Creates a service and its first revision.</summary>
     public static ImmutableArray<Change> First(StateSnapshot state, Service service)
     {
         service = service with { Spec = AutoscaledReplicas.ToStore(state, old: null, service.Spec) };
@@ -34,14 +33,14 @@ internal static class Revisions
             {
                 ServiceId = service.Id, Meta = service.Meta, Number = service.Revision, Spec = service.Spec,
             }),
-            .. NamedBy(state, service.Spec),
+            .. RequireReferences(state, service.Spec),
         ];
     }
 
-    /// <summary>The service as it is wanted from now on, as its next revision.</summary>
-    /// <param name="next">made from <paramref name="old"/>: another spec, and what belongs to that</param>
-    /// <param name="begins">an update or a rollback, if there is anything to update</param>
-    /// <param name="message">of that</param>
+    /// <summary>Stores a changed service as its next revision.</summary>
+    /// <param name="next">a copy of <paramref name="old"/> with the new spec and its allocations</param>
+    /// <param name="begins">the update or rollback to start, if any task is outdated</param>
+    /// <param name="message">its status message</param>
     /// <param name="isDeployment">resumes an update that a failure has paused, and never promotes a canary</param>
     public static IEnumerable<Change> Next(
         StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now,
@@ -57,30 +56,30 @@ internal static class Revisions
         };
         var same = TemplateIdentity.Find(state, old.Id, next.Spec);
         var template = same?.Number ?? revision.Number;
-        var goesOn = LeavesUpdateAlone(old, next, template, isDeployment);
+        var continues = LeavesUpdateAlone(old, next, template, isDeployment);
         var continued = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
-        // The way back leads past what failed, and past what replaced no task.
-        var keepsWayBack = goesOn || old.UpdateStatus is { State: UpdateState.Paused, From: not null }
+        // The rollback target skips failed revisions and revisions that replaced no task.
+        var keepsTarget = continues || old.UpdateStatus is { State: UpdateState.Paused, From: not null }
             || (begins == UpdateState.Updating && template == old.TemplateRevision && LeadsToOtherTasks(state, old));
         yield return Change.Update(next with
         {
             Meta = old.Meta.Touched(now),
             Revision = revision.Number,
             TemplateRevision = template,
-            PreviousRevision = keepsWayBack ? old.PreviousRevision : old.Revision,
+            PreviousRevision = keepsTarget ? old.PreviousRevision : old.Revision,
             PreviousRegistryAuth = state.Level < Formats.Images ? ""
-                : keepsWayBack ? old.PreviousRegistryAuth : old.RegistryAuth,
+                : keepsTarget ? old.PreviousRegistryAuth : old.RegistryAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
             AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
             ManualMaintenance = state.Level < Formats.Version05
                 ? []
                 : MaintenancePages.ManualAfter(old, next.Spec, begins == UpdateState.Updating && !isDeployment),
-            UpdateStatus = goesOn ? continued : StatusAfter(state, old, next, template, begins, message, now),
+            UpdateStatus = continues ? continued : StatusAfter(state, old, next, template, begins, message, now),
         });
         yield return Change.Create(revision);
         if (same is not null)
             yield return Change.Require(same);
-        foreach (var named in NamedBy(state, next.Spec))
+        foreach (var named in RequireReferences(state, next.Spec))
             yield return named;
     }
 
@@ -111,15 +110,14 @@ internal static class Revisions
             return begun;
         if (template != old.TemplateRevision)
             return begun with { Canary = ServiceOptions.UpdateCanary.Of(next.Spec) };
-        return begun.Slots > 0 ? begun : null; // as docker has it, more replicas are no update
+        return begun.Slots > 0 ? begun : null; // as in Docker, scaling is not an update
     }
 
-    /// <summary>Deletes of revisions that are neither recent, nor a way back, nor run by a task; and what goes with
-    /// them.</summary>
+    /// <summary>Deletes revisions that are not recent, not a rollback target, and not used by a task.</summary>
     public static IEnumerable<Change> Expired(ReconcileContext context, Service service)
     {
         var stored = context.State.RevisionsOf(service.Id).ToArray();
-        if (stored.Length <= Kept)
+        if (stored.Length <= KeptRevisions)
             return [];
         var used = context.State.TasksOf(service.Id).Values.Select(task => task.Revision)
             .Concat([service.Revision, service.TemplateRevision, service.PreviousRevision ?? 0])
@@ -127,17 +125,15 @@ internal static class Revisions
             .Concat(service.Job?.Runs.Select(run => run.Template) ?? [])
             .ToHashSet();
         return Forgotten(
-            context.State, [.. stored.SkipLast(Kept).Where(revision => !used.Contains(revision.Number))]);
+            context.State, [.. stored.SkipLast(KeptRevisions).Where(revision => !used.Contains(revision.Number))]);
     }
 
-    /// <summary>Deletes of these revisions, and of versions of secrets and configs that only they led to.</summary>
+    /// <summary>Deletes the revisions, and the secret and config versions that only they referenced.</summary>
     public static IEnumerable<Change> Forgotten(StateSnapshot state, ImmutableArray<ServiceRevision> revisions) =>
         revisions.Select(Change.Delete).Concat(FileVersions.Expired(state, revisions));
 
-    /// <summary>
-    /// Gives the service the template again that its tasks had before the update; whatever else it says stays.
-    /// </summary>
-    /// <returns>empty: there is no way back</returns>
+    /// <summary>Rolls the task template back to the one before the update. Other settings are kept.</summary>
+    /// <returns>empty if no rollback is possible</returns>
     public static ImmutableArray<Change> Back(
         StateSnapshot state, Service service, string message, DateTimeOffset now,
         UpdateReason reason = UpdateReason.None)
@@ -172,10 +168,10 @@ internal static class Revisions
     }
 
     /// <summary>
-    /// What a rollback makes of the service: all that it was before the last change; or, when that replaced no task,
-    /// what its tasks were before the last one that did. Later replicas and labels stay then.
+    /// The spec that a rollback restores: the whole previous spec. If the last change replaced no task, only the task
+    /// settings from before the last change that did; later replica counts and labels are then kept.
     /// </summary>
-    /// <returns>null: there is no way back</returns>
+    /// <returns>null if no rollback is possible</returns>
     public static ServiceSpec? Previous(StateSnapshot state, Service service) =>
         service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before ? null
             : number + 1 == service.Revision ? before.Spec
@@ -185,13 +181,13 @@ internal static class Revisions
         service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
         && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
 
-    /// <summary>The other spec, but for what its tasks are.</summary>
+    /// <summary>Combines the task settings of the first spec with all other settings of the second.</summary>
     private static ServiceSpec WithTasksOf(ServiceSpec tasks, ServiceSpec rest) => rest with
     {
         Template = tasks.Template,
         Endpoint = tasks.Endpoint,
-        Labels = rest.Labels.Where(label => !TemplateIdentity.IsOfTasks(label.Key))
-            .Concat(tasks.Labels.Where(label => TemplateIdentity.IsOfTasks(label.Key)))
+        Labels = rest.Labels.Where(label => !TemplateIdentity.IsTaskLabel(label.Key))
+            .Concat(tasks.Labels.Where(label => TemplateIdentity.IsTaskLabel(label.Key)))
             .ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(PullSecretsOf(rest, tasks)),
     };
 
@@ -203,7 +199,7 @@ internal static class Revisions
         return names.Length == 0 ? [] : [new(WorkloadLabels.PullSecrets, names)];
     }
 
-    /// <summary>An update that was to wait after its first tasks goes on.</summary>
+    /// <summary>Promotes the canary, so that the update continues.</summary>
     public static Change Promoted(Service service, DateTimeOffset now) =>
         Change.Update(service with
         {
@@ -213,9 +209,9 @@ internal static class Revisions
     public static UpdateStatus Promoted(UpdateStatus status) =>
         status with { State = UpdateState.Updating, Canary = 0, HasFailed = false };
 
-    /// <summary>The status of an update, or of a rollback, that begins.</summary>
-    /// <param name="service">before it</param>
-    /// <param name="template">what its tasks are to run</param>
+    /// <summary>The initial status of an update or a rollback.</summary>
+    /// <param name="service">the service before the change</param>
+    /// <param name="template">the target template revision</param>
     public static UpdateStatus Begun(
         StateSnapshot state, Service service, ulong template, UpdateState begins, string message, DateTimeOffset now,
         UpdateReason reason)
@@ -224,7 +220,7 @@ internal static class Revisions
             new UpdateStatus { State = begins, StartedAt = now }.WithMessage(message, reason), state.Level);
         if (state.Level < Formats.Lifecycle)
             return status;
-        // What an unfinished update tried has not proven itself.
+        // An unfinished update's template is unproven, so it does not become the rollback target.
         var isUnfinished = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
         var repeatsRollback = template == service.TemplateRevision
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackPaused };
@@ -248,8 +244,8 @@ internal static class Revisions
     }
 
     /// <summary>
-    /// Another number of replicas, or another label, neither ends an update nor takes its way back. To go on with a
-    /// paused one, users send the service again as it is. That must not promote a canary that is under analysis.
+    /// Scaling or relabelling neither ends an update nor changes its rollback target. Users resume a paused update by
+    /// resubmitting the unchanged spec, but that must not promote a canary that is under analysis.
     /// </summary>
     private static bool LeavesUpdateAlone(Service old, Service next, ulong template, bool isDeployment) =>
         old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true })
@@ -257,8 +253,8 @@ internal static class Revisions
         && (isDeployment || CanaryAnalysis.Applies(old)
             || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions }));
 
-    /// <summary>What the spec names must be there when it is stored.</summary>
-    private static IEnumerable<Change> NamedBy(StateSnapshot state, ServiceSpec spec)
+    /// <summary>Requires the networks, secrets and configs that the spec references.</summary>
+    private static IEnumerable<Change> RequireReferences(StateSnapshot state, ServiceSpec spec)
     {
         foreach (var attachment in spec.Template.Networks)
             if (state.Network(NetworkId.From(attachment.Network)) is { } network)
@@ -268,8 +264,8 @@ internal static class Revisions
                 yield return Change.Require(file);
     }
 
-    /// <summary>The newest credentials, which may have replaced expired ones, else those before: each is shown to its
-    /// own registry only.</summary>
+    /// <summary>Prefers the newest credentials, which may have replaced expired ones, over the previous ones.
+    /// Credentials are sent only to their own registry.</summary>
     public static string AuthFor(ServiceSpec spec, Service service) =>
         RegistryCredentials.HeaderForAny(spec.Template.AllImages(), service.RegistryAuth) is { Length: > 0 } newest
             ? newest

@@ -6,17 +6,17 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces tasks that could keep running: those of an older template, and those that are wanted on another node. The
-/// service's update policy limits the slots at a time. Each has two tasks for a while, and the old one stops only when
-/// the new one is prepared, so an image that cannot be pulled stops no task.
+/// Replaces running tasks that have an outdated template or must move to another node. The update policy limits the
+/// concurrent slots. A slot briefly has two tasks, and the old one stops only when the new one is prepared, so a
+/// failed image pull stops no task.
 /// </summary>
 internal static class RollingUpdate
 {
-    /// <summary>How long a task that is to be moved waits for a node to go to.</summary>
-    private static readonly TimeSpan PlacementPatience = TimeSpan.FromMinutes(1);
+    /// <summary>How long a move waits for its replacement to get a node.</summary>
+    private static readonly TimeSpan PlacementTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>After a move that came to nothing; what was in its way seldom goes within a moment.</summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromMinutes(5);
+    /// <summary>The wait after an abandoned move, whose obstacle rarely disappears quickly.</summary>
+    private static readonly TimeSpan MoveCooldown = TimeSpan.FromMinutes(5);
 
     /// <summary>The end of a removed service's task triggers no other service's reconciliation.</summary>
     private static readonly TimeSpan PredecessorPoll = TimeSpan.FromMilliseconds(500);
@@ -73,7 +73,7 @@ internal static class RollingUpdate
         }
     }
 
-    /// <summary>Lets prepared tasks start: after their delay, and when nothing of their slot is in the way.</summary>
+    /// <summary>Starts prepared tasks once their delay has passed and no other task blocks their slot.</summary>
     public static void Promote(TaskPlan plan, UpdateProgress progress)
     {
         var busy = plan.Tasks.Where(task => IsStopping(plan.State, task) || IsToStop(plan, progress, task))
@@ -119,7 +119,7 @@ internal static class RollingUpdate
                 && !AwaitsOtherWriter(plan, progress, slot)))
             StopForSuccessor(plan, progress, slot);
         else if (slot.Cause is StopCause.Rebalancing or StopCause.Drain && !NodeFitness.IsDrained(plan.State, old))
-            GiveUpInTime(plan, old, successor);
+            AbandonIfStuck(plan, old, successor);
     }
 
     /// <summary>The old task stays while its successor would still have to wait for a removed service's task.</summary>
@@ -163,15 +163,15 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// A move whose new task finds no node, or ended and is not wanted again: the old task goes on, and the service's
-    /// other slots are not kept waiting.
+    /// Abandons a move whose new task finds no node or has ended for good. The old task keeps running, and the
+    /// service's other slots can proceed.
     /// </summary>
-    private static void GiveUpInTime(TaskPlan plan, ServiceTask old, ServiceTask successor)
+    private static void AbandonIfStuck(TaskPlan plan, ServiceTask old, ServiceTask successor)
     {
-        var giveUpAt = successor.Meta.CreatedAt + PlacementPatience;
+        var giveUpAt = successor.Meta.CreatedAt + PlacementTimeout;
         if (successor.Status.State.IsTerminal() || (successor.NodeId is null && giveUpAt <= plan.Now))
         {
-            plan.Keep(old, until: plan.Now + Rest);
+            plan.Keep(old, until: plan.Now + MoveCooldown);
             plan.TryStop(successor, StopCause.Duplicate);
         }
         else if (successor.NodeId is null)
@@ -182,7 +182,7 @@ internal static class RollingUpdate
         successor.Status.State is >= TaskState.Ready and <= TaskState.Running;
 
     /// <summary>
-    /// Told to stop, and still there. A task on a lost node never says so: nobody waits for it, unless it is exclusive.
+    /// The task should stop but has not yet. Tasks on lost nodes cannot report, so they count only if exclusive.
     /// </summary>
     public static bool IsStopping(StateSnapshot state, ServiceTask task) =>
         task.Desired > TaskState.Complete

@@ -5,12 +5,10 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>As many slots as replicas: new tasks in the lowest free slots, or the least useful slots away.</summary>
+/// <summary>Matches the slots to the replica count: fills the lowest free slots, or removes the least useful.</summary>
 internal static class Scaling
 {
-    /// <summary>
-    /// New tasks in one decision; the rest follows in the next, so that no transaction grows without bound.
-    /// </summary>
+    /// <summary>Limits the new tasks per decision, and so the transaction size. The next decision continues.</summary>
     public const int MostAtOnce = 1000;
 
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
@@ -44,21 +42,20 @@ internal static class Scaling
             && service.Spec.Template.AllMounts().Any(
                 mount => VolumeMounts.IsLocal(mount) || VolumeMounts.IsPerSlot(mount)));
 
-    /// <summary>From the highest slot down, each after the last has stopped. Those that never started go at once.
-    /// </summary>
+    /// <summary>Removes slots one at a time, highest first. Slots that never started are removed at once.</summary>
     private static void ShrinkInOrder(TaskPlan plan, Dictionary<int, ServiceTask[]> slots, int replicas)
     {
         var surplus = slots.Keys.Order().Skip(replicas).ToLookup(slot => slots[slot].All(OrderedStart.AwaitsTurn));
         Shrink(plan, [.. surplus[true], .. surplus[false].TakeLast(IsRemoving(plan) ? 0 : 1)]);
     }
 
-    /// <summary>A task in each of so many slots: what a look finds nearly always.</summary>
+    /// <summary>The common case: exactly one task per replica, each in its own slot.</summary>
     private static bool IsEven(ImmutableArray<ServiceTask> wanted, int replicas) =>
         wanted.Length == replicas && wanted.Select(task => task.Slot).ToHashSet().Count == replicas;
 
     /// <summary>
-    /// A task that is leaving shares its slot with its successor for a while; others do not. Nor do two that are
-    /// leaving, when an update has overtaken another: with their successor there would be three.
+    /// Keeps at most one leaving task and one other task per slot. Otherwise an update that supersedes another could
+    /// leave three tasks in a slot.
     /// </summary>
     public static void KeepOneInEach(TaskPlan plan, UpdateProgress progress)
     {
@@ -69,8 +66,8 @@ internal static class Scaling
     }
 
     /// <summary>
-    /// A decision whose outcome was not known may have been written, and then made again; or an update was paused while
-    /// the slot had its old task and a new one. The best stays, and what ended is still to be read.
+    /// Duplicates arise when a committed decision with an unknown outcome is repeated, or when an update pauses while
+    /// a slot has an old and a new task. The best task stays, and finished ones are kept as history.
     /// </summary>
     private static void KeepOne(TaskPlan plan, UpdateProgress progress, IEnumerable<ServiceTask> slot)
     {
@@ -95,7 +92,7 @@ internal static class Scaling
         Replacement.Fill(plan, free.Select(slot => new TaskSlot(0, slot, null)), template);
     }
 
-    /// <summary>The slots go with their history: nothing would ever clear that away.</summary>
+    /// <summary>Removes the slots with their history, which nothing else would delete.</summary>
     private static void Shrink(TaskPlan plan, HashSet<int> slots)
     {
         if (PrimaryAwaitingHandover(plan, slots) is { } primary)
@@ -121,8 +118,8 @@ internal static class Scaling
     }
 
     /// <summary>
-    /// Slots that do not run go first, then those on the nodes with most copies, then the highest numbers:
-    /// what stays is spread best. A primary goes last.
+    /// Removes non-running slots first, then those on the nodes with the most replicas, then the highest numbers.
+    /// This keeps the rest evenly spread. A primary goes last.
     /// </summary>
     private static IEnumerable<ServiceTask> Victims(Dictionary<int, ServiceTask[]> slots, int count)
     {

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Reconciles a service whenever something of it, or a node that runs it, changed.</summary>
+/// <summary>Reconciles a service whenever it, one of its tasks, or one of their nodes changes.</summary>
 public sealed class ServiceController : IController
 {
     private readonly ServiceIndex _index = new();
@@ -24,7 +24,7 @@ public sealed class ServiceController : IController
     public ControllerDecision Decide(ReconcileContext context, string key) =>
         ControllerDecision.Of(ServiceReconciler.Decide(context, new ServiceId(key)));
 
-    /// <summary>Living services, and gone ones that still have tasks to stop.</summary>
+    /// <summary>Includes removed services that still have tasks to stop.</summary>
     private static IEnumerable<string> All(StateSnapshot state) => state.ServicesWithHistory;
 
     private IEnumerable<string> Affected(ChangedKey key, StateSnapshot now, StateSnapshot before) =>
@@ -40,20 +40,20 @@ public sealed class ServiceController : IController
     };
 
     private static ServiceId? Affected(ServiceTask? task, ServiceTask? old) =>
-        task is not null && old is not null && RunsOn(task, old) ? null : (task ?? old)?.ServiceId;
+        task is not null && old is not null && IsStillRunning(task, old) ? null : (task ?? old)?.ServiceId;
 
-    /// <summary>It runs as it did, and its node has only said more of it: all of a service's tasks do that.</summary>
-    private static bool RunsOn(ServiceTask task, ServiceTask old) =>
+    /// <summary>The task is still running and only status details changed, which is frequent.</summary>
+    private static bool IsStillRunning(ServiceTask task, ServiceTask old) =>
         task.Status.State == TaskState.Running && old.Status.State == TaskState.Running
         && task.Status.Error == old.Status.Error
-        // What it got when it was made, and with its node, stays as it is.
+        // Grant, addresses and restart record do not change after creation or assignment.
         && task == old with
         {
             Meta = task.Meta, Status = task.Status, Grant = task.Grant, Addresses = task.Addresses,
             Restart = task.Restart,
         };
 
-    /// <summary>Global services, when the task has ended on a drained node: theirs may be the last ones.</summary>
+    /// <summary>The global services, if the task ended on a drained node: their tasks may be the last there.</summary>
     private IReadOnlyCollection<string> LeavingAfter(string key, StateSnapshot now, StateSnapshot before)
     {
         if (_index.PerNode.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
@@ -68,16 +68,15 @@ public sealed class ServiceController : IController
         _index.WaitingFor(now.Service(id) ?? before.Service(id));
 
     /// <summary>
-    /// State, availability and what the node is called may move the tasks that are there, and bring one of each service
-    /// that wants to be everywhere.
+    /// A change of a node's state, availability or attributes may move its tasks, or add tasks of global services.
     /// </summary>
     private IEnumerable<string> ServicesOn(NodeId id, StateSnapshot now, StateSnapshot before)
     {
         var (node, old) = (now.Node(id), before.Node(id));
-        var isOtherwise = node is null || old is null
+        var hasChanged = node is null || old is null
             || node.Status.State != old.Status.State || node.Status.IsFenced != old.Status.IsFenced
             || node.Spec.Availability != old.Spec.Availability;
-        return isOtherwise || SchedulingEvents.MayFitOtherwise(node!, old!)
+        return hasChanged || SchedulingEvents.MayChangeFit(node!, old!)
             ? now.TasksOn(id).Values.Select(task => task.ServiceId).Distinct()
                 .SelectMany(service => WaitingFor(service, now, before).Prepend(service.Value)).Concat(_index.PerNode)
                 .Distinct(StringComparer.Ordinal)

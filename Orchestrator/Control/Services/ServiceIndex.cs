@@ -3,15 +3,15 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Services that have to be looked at for what happens elsewhere. It follows the changes one by one.</summary>
+/// <summary>Indexes the services that changes to other objects affect. Updated incrementally.</summary>
 internal sealed class ServiceIndex
 {
     private readonly HashSet<string> _perNode = new(StringComparer.Ordinal);
 
-    /// <summary>By what they wait for: a name or an id, as their label says it.</summary>
+    /// <summary>Keyed by the awaited service's name or ID, as written in the label.</summary>
     private readonly Dictionary<string, HashSet<string>> _waiting = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Services that want a task on each node.</summary>
+    /// <summary>Global services and global jobs.</summary>
     public IReadOnlyCollection<string> PerNode => _perNode;
 
     /// <summary>Services whose tasks may wait for this one.</summary>

@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Brings the tasks of one service to what its spec asks for. Pure: (view, now) → changes.</summary>
+/// <summary>Reconciles the tasks of one service with its spec. Pure: (view, now) → changes.</summary>
 public static class ServiceReconciler
 {
     public static Decision Decide(ReconcileContext context, ServiceId id)
@@ -17,12 +17,12 @@ public static class ServiceReconciler
             : Reconcile(context, service);
     }
 
-    /// <summary>Takes every step, also where nothing is to be done.</summary>
+    /// <summary>The full reconciliation, without the fast path.</summary>
     internal static Decision Reconcile(ReconcileContext context, Service service)
     {
         var (id, plan, history) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
         var progress = new UpdateProgress(plan, service);
-        // What becomes of the service itself is written alone, and its tasks are looked at again after that.
+        // Changes to the service itself are committed alone; its tasks are reconciled afterwards.
         var own = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.Failure();
         if (!own.IsEmpty)
             return new Decision(own, null);
@@ -52,7 +52,7 @@ public static class ServiceReconciler
         var decision = plan.ToDecision();
         if (decision.Changes.IsEmpty)
             return progress.End() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
-        // The service and the count that these changes were decided for: a change in between makes them void.
+        // A concurrent change to the service or its autoscaled count must reject these changes.
         Change[] basis = context.State.AutoscalerOf(id) is { } count
             ? [Change.Require(service), Change.Require(count)]
             : [Change.Require(service)];

@@ -7,12 +7,12 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Whether the tasks of a service may start, by what others have come to. They are prepared meanwhile. That counts for
-/// the first start, and for each task of a job: a service that has run before comes back though another is away.
+/// Holds back a service's prepared tasks until its dependencies are ready. Applies to the first start and to every
+/// task of a job. A service that has run before restarts even if a dependency is unavailable.
 /// </summary>
 internal static class StartGate
 {
-    /// <returns>for what they wait; null when they may start</returns>
+    /// <returns>what the tasks wait for; null if they may start</returns>
     public static string? ReasonToWait(StateSnapshot state, Service service)
     {
         if (OneShots.AwaitedBy(state, service) is { } running && !HasStarted(state, service))
@@ -24,11 +24,11 @@ internal static class StartGate
             return ReasonToDelayRestart(state, service);
         foreach (var after in order)
         {
-            if (state.In(service.Namespace).ServiceMeant(after.Service) is not { } other)
+            if (state.In(service.Namespace).ResolveService(after.Service) is not { } other)
                 return $"waiting for service {after.Service}, which does not exist";
             var isPostHook = after.Condition == StartCondition.Started
                 && service.Spec.Labels.ContainsKey(WorkloadLabels.Hook);
-            if (!(isPostHook ? HasRolloutBegun(state, other) : HasCome(state, other, after.Condition)))
+            if (!(isPostHook ? HasRolloutBegun(state, other) : HasReached(state, other, after.Condition)))
                 return after.Condition == StartCondition.Completed
                     ? $"waiting for {other.Spec.Name} to complete"
                     : $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
@@ -47,8 +47,8 @@ internal static class StartGate
             return null;
         foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
             if (after.Condition != StartCondition.Completed
-                && state.In(service.Namespace).ServiceMeant(after.Service) is { } other
-                && !HasCome(state, other, after.Condition) && state.TasksOf(other.Id).Values.Any(IsAboutToServe))
+                && state.In(service.Namespace).ResolveService(after.Service) is { } other
+                && !HasReached(state, other, after.Condition) && state.TasksOf(other.Id).Values.Any(IsAboutToServe))
                 return $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
         return null;
 
@@ -61,7 +61,7 @@ internal static class StartGate
                     && task.Status is ({ State: TaskState.Starting } or { Error: "" }));
     }
 
-    /// <summary>Of tasks that earlier versions have started nobody knows since when they run.</summary>
+    /// <summary>Also checks the state, because earlier versions did not record when a task started.</summary>
     private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)
@@ -90,7 +90,7 @@ internal static class StartGate
                 or { Restarts: > 0 }));
     }
 
-    public static bool HasCome(StateSnapshot state, Service service, StartCondition condition)
+    public static bool HasReached(StateSnapshot state, Service service, StartCondition condition)
     {
         if (condition == StartCondition.Completed && service.Job is { } job)
             return job.Newest?.Outcome == JobOutcome.Complete;

@@ -7,7 +7,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// The tasks of one service as the steps of a reconciliation want them; each step sees what the ones before it did.
+/// A working copy of one service's tasks during a reconciliation. Each step sees the changes of the earlier ones.
 /// </summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
@@ -17,7 +17,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private readonly SortedMapBuilder<ServiceTask> _tasks =
         context.State.TasksOf(service).ToBuilder();
 
-    /// <summary>Keys of tasks that a step has made, changed or taken away: all else is as it was stored.</summary>
+    /// <summary>The keys of created, changed and deleted tasks.</summary>
     private readonly SortedSet<string> _touched = new(StringComparer.Ordinal);
 
     private readonly HashSet<TaskId> _standby = [];
@@ -28,17 +28,17 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     private AvailabilityGate? _gate;
 
     private string? _waitsFor;
-    private bool _knowsWaitsFor;
+    private bool _hasWaitsFor;
 
     public StateSnapshot State => context.State;
 
-    /// <summary>What keeps the service's tasks from starting though they are prepared; null for nothing.</summary>
+    /// <summary>Why the service's prepared tasks may not start; null if they may.</summary>
     public string? WaitsFor
     {
         get
         {
-            if (!_knowsWaitsFor)
-                (_knowsWaitsFor, _waitsFor) = (true, context.State.Level >= Formats.Lifecycle
+            if (!_hasWaitsFor)
+                (_hasWaitsFor, _waitsFor) = (true, context.State.Level >= Formats.Lifecycle
                     && context.State.Service(service) is { } owner
                     ? StartGate.ReasonToWait(context.State, owner)
                     : null);
@@ -55,13 +55,11 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>A copy: a step may change the plan while it reads.</summary>
     public ImmutableArray<ServiceTask> Tasks => _copy ??= [.. _tasks.Values];
 
-    /// <summary>Tasks that managers still want: not told to stop, and not on standby.</summary>
+    /// <summary>The tasks that are desired to run and not on standby.</summary>
     public ImmutableArray<ServiceTask> Wanted =>
         _wanted ??= [.. Tasks.Where(task => task.Desired <= TaskState.Complete && !IsOnStandby(task))];
 
-    /// <summary>
-    /// Slots of a job that are done, also those whose task completed when it was told to stop already.
-    /// </summary>
+    /// <summary>A job's completed slots, including those whose task completed after a stop request.</summary>
     public IReadOnlySet<TaskSlot> Done => _done ??= Tasks
         .Where(task => task is { Run: > 0, Desired: < TaskState.Remove, Status.State: TaskState.Complete })
         .Select(task => task.Place).ToHashSet();
@@ -114,7 +112,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     public bool TryStop(ServiceTask task, StopCause cause, TaskState desired = TaskState.Shutdown) =>
         _tasks[task.Key].Desired >= desired || TryStop([task], cause, desired);
 
-    /// <summary>Stops a task that has not failed, and records the reason for people.</summary>
+    /// <summary>Stops a task that has not failed, and records a user-facing reason.</summary>
     public bool TryDismiss(ServiceTask task, StopCause cause, string reason)
     {
         var current = _tasks[task.Key];
@@ -139,7 +137,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Put(_tasks[task.Key] with { StartsAfter = after.Id });
     }
 
-    /// <summary>It need not leave its node any more.</summary>
+    /// <summary>Cancels the task's move and starts its cooldown.</summary>
     public void Keep(ServiceTask task, DateTimeOffset until) =>
         Put(StopPermit.CancelMove(_tasks[task.Key]) with { StaysUntil = until });
 
@@ -156,7 +154,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         Touch(task.Key);
     }
 
-    /// <param name="revision">whose template it runs</param>
+    /// <param name="revision">the template revision</param>
     /// <param name="restart">null for a task that replaces none</param>
     public void Create(TaskSlot slot, ulong revision, RestartRecord? restart)
     {
@@ -188,7 +186,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         Put(isFree ? StopPermit.Started(task) : StopPermit.Held(task));
     }
 
-    /// <summary>Asks to look again at this moment.</summary>
+    /// <summary>Requests another reconciliation at this time.</summary>
     public void WakeAt(DateTimeOffset at)
     {
         if (_wakeAt is null || at < _wakeAt)
@@ -202,7 +200,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
         foreach (var key in _touched)
             if (before.TryGetValue(key, out var gone) && !_tasks.ContainsKey(key))
                 changes.Add(Change.Delete(gone));
-        // The changes of one slot are neighbours: they may be written in parts.
+        // Keeps the changes of a slot adjacent, because the decision may be split into several transactions.
         foreach (var task in _touched.Select(key => _tasks.GetValueOrDefault(key)).OfType<ServiceTask>()
             .OrderBy(task => task.Run).ThenBy(task => task.Slot)
             .ThenBy(task => task.OnlyNode?.Value, StringComparer.Ordinal))

@@ -7,8 +7,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Whether tasks of one revision are up to date for another: they are when template and endpoint mean the same, however
-/// they are written. Clients post a service again with <c>{}</c> for nothing, and no task may restart for that.
+/// Compares specs by their normalized template and endpoint, to decide whether tasks are up to date. Clients resubmit
+/// a service with <c>{}</c> in place of null, and that must not restart any task.
 /// </summary>
 internal static class TemplateIdentity
 {
@@ -22,8 +22,8 @@ internal static class TemplateIdentity
         Canonical(WithoutPolicies(own with { Template = own.Template with { ForceUpdate = 0 } })));
 
     /// <summary>
-    /// The stored revision that tasks of the spec have; null when none means the same. Always the oldest one, so that
-    /// all tasks of the same meaning have the same number.
+    /// The oldest stored revision whose tasks are equivalent to the spec's, or null. Taking the oldest gives all
+    /// equivalent tasks the same revision number.
     /// </summary>
     public static ServiceRevision? Find(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
@@ -40,7 +40,7 @@ internal static class TemplateIdentity
     }
 
     /// <summary>
-    /// Tasks of both do the same: they differ at most in placement, restart policy and DNS aliases, and those of a
+    /// The specs' tasks behave the same: they differ at most in placement, restart policy and DNS aliases, and for a
     /// Kubernetes workload in the ports of the routing mesh, which belong to its Services.
     /// </summary>
     public static bool RunAlike(ServiceSpec one, ServiceSpec other) =>
@@ -59,10 +59,10 @@ internal static class TemplateIdentity
             : spec.Endpoint,
     };
 
-    /// <summary>All other labels of a service are not its tasks' business.</summary>
-    public static bool IsOfTasks(string label) => ServiceOptions.Find(label) is { ReplacesTasks: true };
+    /// <summary>Whether changing the label replaces the service's tasks.</summary>
+    public static bool IsTaskLabel(string label) => ServiceOptions.Find(label) is { ReplacesTasks: true };
 
-    /// <summary>Equal bytes = equal meaning.</summary>
+    /// <summary>Equivalent specs give equal bytes.</summary>
     public static byte[] Canonical(ServiceSpec spec) => RecordSerializer.Serialize(new ServiceSpec
     {
         Name = "",
@@ -78,7 +78,7 @@ internal static class TemplateIdentity
         return GatewayOptions.ChangesNetworks(spec) ? labels.Add(GatewayOptions.Domains.Label, "") : labels;
     }
 
-    /// <summary>Whether a service follows to the next version of a secret changes none of its tasks.</summary>
+    /// <summary>Pinning the version of a secret or config does not change the tasks.</summary>
     private static ServiceSpec WithoutPins(ServiceSpec spec) =>
         ServiceFiles.With(spec, one => one with { IsPinned = false });
 

@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Which tasks may go on after their service got another template: those that would run just the same, where the new
-/// constraints want them too. When to restart is asked of the service as it is now.
+/// Decides which tasks can keep running after a template change: those that would run identically and whose node meets
+/// the new constraints. The restart policy is always read from the current spec.
 /// </summary>
 internal sealed class UpToDate(StateSnapshot state, Service service)
 {
@@ -18,9 +18,7 @@ internal sealed class UpToDate(StateSnapshot state, Service service)
         || (RunsAlike(task) && (task.Status.State.IsTerminal() || (task.NodeId is { } id && state.Node(id) is { } node
             && PlacementFit.Allows(node, service.Spec))));
 
-    /// <summary>
-    /// What its own template asks of the node does not count any more: the service asks for less now.
-    /// </summary>
+    /// <summary>The task's old constraints no longer apply, because the current spec allows the node.</summary>
     public static bool MayStay(StateSnapshot state, ServiceTask task, Node node) =>
         state.Service(task.ServiceId) is { } service && service.TemplateRevision != task.Revision
         && new UpToDate(state, service).RunsAlike(task) && PlacementFit.Allows(node, service.Spec);

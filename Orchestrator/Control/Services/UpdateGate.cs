@@ -33,7 +33,7 @@ internal static class UpdateGate
     public static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
             ? ServiceOptions.DependsOn.Of(service.Spec).Where(after => after.Condition == StartCondition.Completed)
-                .Select(after => state.In(service.Namespace).ServiceMeant(after.Service)).OfType<Service>()
+                .Select(after => state.In(service.Namespace).ResolveService(after.Service)).OfType<Service>()
                 .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
 

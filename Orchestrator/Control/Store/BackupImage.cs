@@ -3,7 +3,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>What a backup holds: the whole state at one moment, secrets of the cluster included.</summary>
+/// <summary>The content of a backup: a snapshot of the whole state, including the cluster's secrets.</summary>
 [MessagePackObject]
 public sealed record BackupImage
 {
@@ -11,7 +11,7 @@ public sealed record BackupImage
 
     [Key(0)] public int Format { get; init; } = CurrentFormat;
 
-    /// <summary>Log index of the state; versions of objects are not higher.</summary>
+    /// <summary>The state's log index. No object has a higher version.</summary>
     [Key(1)] public ulong Index { get; init; }
 
     [Key(2)] public DateTimeOffset TakenAt { get; init; }
@@ -21,8 +21,8 @@ public sealed record BackupImage
     public static BackupImage Of(StateSnapshot state, DateTimeOffset now) =>
         new() { Index = state.Index, TakenAt = now, State = StateImage.Of(state) };
 
-    /// <summary>As the state machine takes it up again.</summary>
-    /// <exception cref="InvalidDataException">not a state that can be taken up</exception>
+    /// <summary>Loads the backup into a state machine and returns its state.</summary>
+    /// <exception cref="InvalidDataException">the backup is unsupported or inconsistent</exception>
     public StateSnapshot Restore()
     {
         if (Format != CurrentFormat)

@@ -1,17 +1,17 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>The newest changed keys, so that a watcher looks only at what moved.</summary>
+/// <summary>A ring buffer of recently changed keys, so that watchers process only what changed.</summary>
 internal sealed class ChangeHistory
 {
     private const int Limit = 16_384;
     private readonly IndexedKey[] _ring = new IndexedKey[Limit];
     private long _next;
-    private ulong _forgottenUpTo;
+    private ulong _droppedUpTo;
 
     /// <summary>Valid until the next change: watchers that keep up all request the same keys.</summary>
     private (ulong Index, ImmutableArray<ChangedKey> Keys)? _lastResult;
 
-    /// <summary>No state before this one has anything in common with those after it.</summary>
+    /// <summary>The index of the last reset. Earlier states share no data with later ones.</summary>
     public ulong Beginning { get; private set; }
 
     public void Add(ulong index, ImmutableArray<Change> changes)
@@ -22,7 +22,7 @@ internal sealed class ChangeHistory
             if (change.Kind == ChangeKind.Require)
                 continue;
             ref var slot = ref _ring[_next++ % Limit];
-            _forgottenUpTo = Math.Max(_forgottenUpTo, slot.Index);
+            _droppedUpTo = Math.Max(_droppedUpTo, slot.Index);
             slot = new IndexedKey(index, new ChangedKey(change.Table, change.Key));
         }
     }
@@ -33,13 +33,13 @@ internal sealed class ChangeHistory
         Array.Clear(_ring);
         _next = 0;
         _lastResult = null;
-        (_forgottenUpTo, Beginning) = (index, index);
+        (_droppedUpTo, Beginning) = (index, index);
     }
 
-    /// <summary>Distinct keys changed after the index, oldest first; null when some are forgotten.</summary>
+    /// <summary>Distinct keys changed after the index, oldest first; null if some were dropped.</summary>
     public ImmutableArray<ChangedKey>? Since(ulong index)
     {
-        if (index < _forgottenUpTo)
+        if (index < _droppedUpTo)
             return null;
         if (_lastResult is not { } last || last.Index != index)
             _lastResult = last = (index, Collect(index));

@@ -3,8 +3,8 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>
-/// What at most one object of the whole store can have: an address, a published port, the number of a node. Whoever
-/// takes one that is free in the state that it looked at finds out by a refusal when another was faster.
+/// A key that at most one stored object can hold, such as an address, a published port or a node number.
+/// A transaction is rejected if a concurrent one has taken the same claim first.
 /// </summary>
 public static class Claim
 {
@@ -12,15 +12,15 @@ public static class Claim
 
     public static string Port(PortConfig port) => Port(port.Protocol, port.Published);
 
-    /// <summary>Of every node; ports of single nodes are in their <see cref="NodeUsage"/>.</summary>
+    /// <summary>A cluster-wide port. Per-node ports are tracked in <see cref="NodeUsage"/>.</summary>
     public static string Port(PortProtocol protocol, uint number) => $"port/{(int)protocol}/{number}";
 
     public static string Address(NetworkId network, string address) => $"{OnNetwork(network)}{address}";
 
-    /// <summary>What all claims begin with that keep this network in use.</summary>
+    /// <summary>The prefix of the claims that keep this network in use.</summary>
     public static string OnNetwork(NetworkId network) => $"network/{network.Value}/";
 
-    /// <summary>What all claims begin with that keep this secret or config in use.</summary>
+    /// <summary>The prefix of the claims that keep this secret or config in use.</summary>
     public static string OnFile(FileId file) => $"file/{file.Value}/";
 
     /// <summary>The prefix of the claims that keep a namespace in use. Each leads to an object's key.</summary>
@@ -42,7 +42,7 @@ public static class Claim
     /// <summary>Leads from the digest of a certificate or token to its user.</summary>
     public static string Credential(string digest) => $"credential/{digest}";
 
-    /// <summary>What all claims begin with that keep the object; null for what is not kept so.</summary>
+    /// <summary>The prefix of the claims that block the object's deletion; null for kinds without any.</summary>
     internal static string? On(IStoreObject value) => value switch
     {
         SwarmNetwork network => OnNetwork(network.Id),
@@ -155,11 +155,11 @@ internal sealed class ClaimTable(SortedMap<string> claims)
 
     public bool HasAny(string prefix) => ToImmutable().StartingWith(prefix).Any();
 
-    /// <param name="old">what is stored; null when the object is new</param>
-    /// <returns>the claim that another object has; null when there is none, and all is as it should be</returns>
+    /// <param name="old">the stored object; null if it is new</param>
+    /// <returns>a claim that another object holds; null on success</returns>
     public string? Replace(IStoreObject? old, IStoreObject value)
     {
-        // Nothing changes as often as tasks, and what they have seldom does.
+        // Fast path: tasks change most often, but their claims rarely do.
         if (value is ServiceTask task && HaveSame(old as ServiceTask, task))
             return null;
         if (old is not null)

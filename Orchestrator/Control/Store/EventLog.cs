@@ -3,14 +3,14 @@ using MessagePack;
 namespace Orchestrator.Control.Store;
 
 /// <summary>
-/// The cluster's newest events, in their order. They are a part of the state, so that whoever leads next has them too,
-/// but the state machine decides nothing by them. Immutable.
+/// The cluster's recent events, in order. They are replicated so that the next leader has them too, but they do not
+/// affect the state machine's decisions. Immutable.
 /// </summary>
 public sealed class EventLog
 {
     public static readonly TimeSpan Age = TimeSpan.FromHours(24);
 
-    /// <summary>Of events: some 10 MiB.</summary>
+    /// <summary>The maximum number of events, about 10 MiB.</summary>
     public const int Limit = 20_000;
 
     public static EventLog Empty { get; } =
@@ -22,16 +22,16 @@ public sealed class EventLog
     private EventLog(ArraySegment<ClusterEvent> events, EventPlace forgotten, DateTimeOffset forgottenAt) =>
         (_events, Forgotten, ForgottenAt) = (events, forgotten, forgottenAt);
 
-    /// <summary>The last place of which nothing is known any more; all that happened behind it is here.</summary>
+    /// <summary>The cursor of the last dropped event. The log holds all later events.</summary>
     public EventPlace Forgotten { get; }
 
-    /// <summary>When that was.</summary>
+    /// <summary>The time of the last dropped event.</summary>
     public DateTimeOffset ForgottenAt { get; }
 
-    /// <summary>Of the newest event, kept or not.</summary>
+    /// <summary>The time of the newest event, even if it was dropped.</summary>
     public DateTimeOffset NewestAt => _events.Count == 0 ? ForgottenAt : _events[^1].At;
 
-    /// <summary>Nothing is known of what happened until that index.</summary>
+    /// <summary>An empty log that starts after the index.</summary>
     public static EventLog Behind(ulong index, DateTimeOffset at) =>
         new(ArraySegment<ClusterEvent>.Empty, EventPlace.Behind(index), at);
 
@@ -40,23 +40,22 @@ public sealed class EventLog
 
     public EventImage ToImage() => new() { Events = [.. _events], Forgotten = Forgotten, ForgottenAt = ForgottenAt };
 
-    /// <summary>With these behind the others, and without those that are too old or too many then.</summary>
-    public EventLog With(IReadOnlyList<ClusterEvent> news)
+    /// <summary>Appends events, and drops those beyond the age or count limit.</summary>
+    public EventLog With(IReadOnlyList<ClusterEvent> appended)
     {
-        if (news.Count == 0)
+        if (appended.Count == 0)
             return this;
-        var all = Append(news);
+        var all = Append(appended);
         var newest = all[^1].At;
-        var gone = Math.Max(0, all.Count - Limit);
-        while (newest - all[gone].At > Age)
-            gone++;
-        return gone == 0
+        var dropped = Math.Max(0, all.Count - Limit);
+        while (newest - all[dropped].At > Age)
+            dropped++;
+        return dropped == 0
             ? new EventLog(all, Forgotten, ForgottenAt)
-            : new EventLog(all.Slice(gone), all[gone - 1].Place, all[gone - 1].At);
+            : new EventLog(all.Slice(dropped), all[dropped - 1].Place, all[dropped - 1].At);
     }
 
-    /// <summary>All that are kept and happened behind that place. Nothing is copied: many ask for the first ones only.
-    /// </summary>
+    /// <summary>The events after the cursor. Lazy, because many callers need only the first few.</summary>
     public IEnumerable<ClusterEvent> Behind(EventPlace place)
     {
         for (var at = Position(place); at < _events.Count; at++)
@@ -65,11 +64,11 @@ public sealed class EventLog
 
     public int CountBehind(EventPlace place) => _events.Count - Position(place);
 
-    /// <summary>The first that is kept and happened behind that place; null when there is none.</summary>
+    /// <summary>The first event after the cursor, or null.</summary>
     public ClusterEvent? FirstBehind(EventPlace place) =>
         Position(place) is var at && at < _events.Count ? _events[at] : null;
 
-    /// <summary>Null when it is not kept any more, or never was.</summary>
+    /// <summary>Null if the event was dropped or never existed.</summary>
     public ClusterEvent? Find(EventPlace place) =>
         FirstBehind(place.JustBefore) is { } found && found.Place == place ? found : null;
 
@@ -89,7 +88,7 @@ public sealed class EventLog
         return new(array, start, count);
     }
 
-    /// <summary>Of the first event behind that place.</summary>
+    /// <summary>The position of the first event after the cursor.</summary>
     private int Position(EventPlace place)
     {
         var (from, to) = (0, _events.Count);

@@ -1,8 +1,6 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// Which events are meant: <c>task.failed</c>, <c>service.*</c>, <c>*.remove</c>, or <c>*</c> for all.
-/// </summary>
+/// <summary>Event patterns: <c>task.failed</c>, <c>service.*</c>, <c>*.remove</c>, or <c>*</c> for all.</summary>
 public static class EventPattern
 {
     private const string Any = "*";
@@ -15,7 +13,7 @@ public static class EventPattern
         return (kind == Any || kind == one.Type) && (action == Any || action == one.Action);
     }
 
-    /// <returns>why no event could ever fit; null when some can</returns>
+    /// <returns>why the pattern can never match; null if it is valid</returns>
     public static string? ProblemOf(string pattern)
     {
         var (kind, action) = Split(pattern);

@@ -1,38 +1,33 @@
 namespace Orchestrator.Control.Store;
 
 /// <summary>
-/// Which format a transaction needs. While a manager is older than the others, everybody writes what that one can read:
-/// what needs more is refused until the state's <see cref="StateSnapshot.Level"/> has risen. Pure.
+/// The storage format that a transaction needs. During an upgrade, managers write only what the oldest one can read.
+/// Newer formats are rejected until the state's <see cref="StateSnapshot.Level"/> has risen. Pure.
 /// </summary>
 public static class Formats
 {
-    /// <summary>Of the first release; every manager that still runs knows it.</summary>
+    /// <summary>The format of the first release, which all managers support.</summary>
     public const int Lowest = 4;
 
-    /// <summary>Networks, and all that has addresses on them.</summary>
+    /// <summary>Networks, and objects with addresses on them.</summary>
     public const int Networks = 5;
 
-    /// <summary>
-    /// Leaders say when an update is through: under an older one its status would stay "updating" for ever.
-    /// </summary>
+    /// <summary>Leaders mark updates as completed. An older leader would leave them "updating" forever.</summary>
     public const int UpdateProgress = 6;
 
-    /// <summary>Credentials for a rollback, notices of tasks, and what agents are able to do.</summary>
+    /// <summary>Rollback credentials, task notices, and agent abilities.</summary>
     public const int Images = 7;
 
-    /// <summary>
-    /// How updates go: since when tasks run, what failed, and the way back. Services with a task on each node, and
-    /// jobs.
-    /// </summary>
+    /// <summary>Task start times, update failures, rollback targets, global services, and jobs.</summary>
     public const int Lifecycle = 8;
 
-    /// <summary>Secrets and configs, and services that name them.</summary>
+    /// <summary>Secrets and configs, and services that reference them.</summary>
     public const int Secrets = 9;
 
-    /// <summary>From it on all managers keep the same events.</summary>
+    /// <summary>From this format on, all managers store the same events.</summary>
     public const int Events = Secrets;
 
-    /// <summary>Hooks for events and for services, and revisions that one of them made.</summary>
+    /// <summary>Event webhooks, deploy webhooks, and revisions created by a webhook.</summary>
     public const int Hooks = Secrets;
 
     /// <summary>Volumes, and the other records that version 0.3 added.</summary>
@@ -65,7 +60,7 @@ public static class Formats
     /// <summary>The fields that version 0.5 added.</summary>
     public const int Version05 = 18;
 
-    /// <summary>The lowest format whose readers miss nothing of it.</summary>
+    /// <summary>The lowest format that can represent the whole transaction.</summary>
     public static int Of(Transaction transaction)
     {
         var format = Math.Max(transaction.Format, Lowest);
@@ -76,7 +71,7 @@ public static class Formats
         return format;
     }
 
-    /// <summary>While a manager has version 0.4 or earlier, only the message says why.</summary>
+    /// <summary>While a manager runs version 0.4 or earlier, the reason is stored only in the message.</summary>
     internal static UpdateStatus ToStore(UpdateStatus status, int level) =>
         level < Version05 ? status.WithMessage(status.Message) : status;
 

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Store;
 
 /// <summary>A port of a host that at most one task can have.</summary>
-/// <param name="Address">where it listens; empty = on all addresses</param>
+/// <param name="Address">the listen address; empty = all addresses</param>
 public readonly record struct HostPort(PortProtocol Protocol, uint Number, string Address = "") : IComparable<HostPort>
 {
     /// <summary>The fixed host-mode ports of a service.</summary>
@@ -10,16 +10,14 @@ public readonly record struct HostPort(PortProtocol Protocol, uint Number, strin
         where port.Mode == PublishMode.Host && port.Published != 0 && port.PublishedEnd == 0
         select Of(port);
 
-    /// <summary>
-    /// Ports that the system picked for a task, as its node has reported them: others get another number, or wait.
-    /// </summary>
+    /// <summary>The dynamic ports that the task's node has reported. Other tasks cannot use them.</summary>
     public static IEnumerable<HostPort> PickedFor(ServiceTask task, ServiceSpec spec) =>
         task.Status.Ports.IsEmpty || spec.Endpoint is not { } endpoint
             ? []
             : from port in task.Status.Ports
               where port.Mode == PublishMode.Host && port.Published != 0
-                  && endpoint.Ports.Any(asked => asked is { Mode: PublishMode.Host, Published: 0 }
-                      && asked.Target == port.Target && asked.Protocol == port.Protocol)
+                  && endpoint.Ports.Any(requested => requested is { Mode: PublishMode.Host, Published: 0 }
+                      && requested.Target == port.Target && requested.Protocol == port.Protocol)
                   && task.Grant?.Ports.Any(granted => Of(granted).ClashesWith(Of(port))) != true
               select Of(port);
 

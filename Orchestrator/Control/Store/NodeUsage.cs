@@ -1,8 +1,6 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// What the tasks placed on one node set aside there; kept up to date by Apply so that no decision scans.
-/// </summary>
+/// <summary>The total reservations on one node. Maintained by Apply, so that no decision scans the tasks.</summary>
 public sealed record NodeUsage
 {
     public static NodeUsage None { get; } = new();
@@ -36,8 +34,7 @@ public sealed record NodeUsage
         return true;
     }
 
-    /// <param name="spec">of the task</param>
-    /// <param name="sign">+1 adds the task, -1 takes it away</param>
+    /// <param name="sign">+1 adds the task, -1 removes it</param>
     public NodeUsage WithTask(ServiceSpec spec, ServiceTask task, int sign)
     {
         var next = With(spec, task.Grant, sign);
@@ -48,10 +45,8 @@ public sealed record NodeUsage
         return next;
     }
 
-    /// <summary>A task that is to be started: no port was picked for it yet.</summary>
-    /// <param name="spec">of the task</param>
-    /// <param name="grant">of the task</param>
-    /// <param name="sign">+1 adds the task, -1 takes it away</param>
+    /// <summary>Counts a task that has not started, and so has reported no dynamic ports.</summary>
+    /// <param name="sign">+1 adds the task, -1 removes it</param>
     public NodeUsage With(ServiceSpec spec, TaskGrant? grant, int sign)
     {
         var reserved = spec.Template.TotalReservations();
@@ -72,7 +67,7 @@ public sealed record NodeUsage
         return next;
     }
 
-    /// <param name="sign">+1 adds the container, -1 takes it away</param>
+    /// <param name="sign">+1 adds the container, -1 removes it</param>
     public NodeUsage With(StandaloneContainer container, int sign) => !container.IsActive ? this : this with
     {
         Tasks = Tasks + sign,

@@ -4,9 +4,7 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// What belongs to one service, also after the service itself is gone. Empty when nothing is left of it.
-/// </summary>
+/// <summary>The revisions and tasks of one service. They may outlive the service.</summary>
 internal sealed record ServiceContent
 {
     public static ServiceContent None { get; } = new();
@@ -20,11 +18,11 @@ internal sealed record ServiceContent
     public TaskMap Failed { get; init; } = TaskMap.Empty;
 
     /// <summary>
-    /// How many hold resources, by node id; null while there are so few tasks that looking at each is no work.
+    /// The number of tasks that hold resources, by node ID. Null while there are few enough tasks to scan.
     /// </summary>
     public SortedMap<int>? Placed { get; init; }
 
-    /// <summary>Nodes with how many tasks hold resources there; a node may come more than once.</summary>
+    /// <summary>Counts of resource-holding tasks per node. A node may appear more than once.</summary>
     public IEnumerable<KeyValuePair<string, int>> PlacedTasks() => Placed ?? EachPlaced();
 
     private IEnumerable<KeyValuePair<string, int>> EachPlaced()
@@ -35,11 +33,10 @@ internal sealed record ServiceContent
     }
 }
 
-/// <summary>The next content of one service in the making.</summary>
 internal sealed class ServiceContentBuilder(ServiceContent content)
 {
-    /// <summary>Of more tasks than this those that are placed are counted; a figure of experience.</summary>
-    private const int Few = 32;
+    /// <summary>Above this many tasks, per-node counts are maintained. An empirical value.</summary>
+    private const int MaxScanned = 32;
 
     private SortedMapBuilder<ServiceTask>? _tasks;
     private SortedMapBuilder<ServiceTask>? _failed;
@@ -53,7 +50,7 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
 
     public bool IsEmpty => (_tasks?.Count ?? content.Tasks.Count) == 0 && Revisions.All.IsEmpty;
 
-    /// <param name="change">of the tasks that hold resources on the node</param>
+    /// <param name="change">the change in the number of tasks that hold resources on the node</param>
     public void CountPlaced(string node, int change)
     {
         if (_placed is null)
@@ -74,7 +71,7 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
             Tasks = _tasks?.ToImmutable() ?? content.Tasks,
             Failed = _failed?.ToImmutable() ?? content.Failed,
         };
-        if (next.Tasks.Count <= Few)
+        if (next.Tasks.Count <= MaxScanned)
             return next;
         if (_placed is null)
         {
@@ -86,8 +83,8 @@ internal sealed class ServiceContentBuilder(ServiceContent content)
     }
 }
 
-/// <summary>The contents of all services in the making: each that is changed is opened once.</summary>
-/// <param name="changes">how many changes are to come, at most</param>
+/// <summary>Builds the contents of all services, with one builder per changed service.</summary>
+/// <param name="changes">an upper bound on the number of changes</param>
 internal sealed class ServiceContents(SortedMap<ServiceContent> contents, int changes)
 {
     private readonly SortedMapBuilder<ServiceContent> _contents = contents.ToBuilder();

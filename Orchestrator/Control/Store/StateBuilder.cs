@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>The next snapshot in the making: the tables and every index on them, changed together.</summary>
+/// <summary>Builds the next snapshot, updating the tables and all their indexes together.</summary>
 internal sealed class StateBuilder
 {
     private readonly StateSnapshot _state;
@@ -19,7 +19,7 @@ internal sealed class StateBuilder
     private readonly TaskTable _tasks;
     private TaskStatus? _lastStatus;
 
-    /// <param name="changes">how many are to come, at most</param>
+    /// <param name="changes">an upper bound on the number of changes</param>
     public StateBuilder(StateSnapshot state, int changes)
     {
         _state = state;
@@ -43,8 +43,8 @@ internal sealed class StateBuilder
         return value is not null;
     }
 
-    /// <summary>Puts the object under its key and keeps unique what has to be.</summary>
-    /// <param name="old">what is stored under the key; null when it is new</param>
+    /// <summary>Stores the object and enforces the uniqueness of names and claims.</summary>
+    /// <param name="old">the stored object; null if it is new</param>
     /// <param name="meta">replaces the object's own</param>
     public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
     {
@@ -85,8 +85,8 @@ internal sealed class StateBuilder
         IStoreObject? Find(Table table, string key) => TryFind(table, key, out var found) ? found : null;
     }
 
-    /// <summary>The state that consists of these objects, parents before children.</summary>
-    /// <returns>why they do not fit together; null when they do</returns>
+    /// <summary>Loads objects that are ordered parents before children.</summary>
+    /// <returns>why they are inconsistent; null on success</returns>
     public Refusal? Load(ImmutableArray<IStoreObject> objects)
     {
         foreach (var value in objects)
@@ -100,7 +100,7 @@ internal sealed class StateBuilder
         return null;
     }
 
-    /// <summary>Removes the object; what something uses stays: revisions, networks, secrets and configs.</summary>
+    /// <summary>Removes the object, unless it is still in use, as a revision, network or secret can be.</summary>
     public Refusal? Delete(Table table, IStoreObject stored)
     {
         if ((stored is ServiceRevision revision && IsUsed(revision))
@@ -108,7 +108,7 @@ internal sealed class StateBuilder
                 && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name)))
             || (Claim.On(stored) is { } use && _claims.HasAny(use)))
             return new Refusal(RefusalKind.InUse, $"{table}/{stored.Key}");
-        Forget(table, stored);
+        RemoveName(table, stored);
         _claims.Remove(stored);
         if (stored is ServiceTask task)
             _tasks.Remove(task);
@@ -157,7 +157,7 @@ internal sealed class StateBuilder
         if (content.Revisions.Find(task.Revision) is not { } revision)
             return new Refusal(
                 RefusalKind.Missing, $"{Table.Revisions}/{ServiceRevision.KeyOf(task.ServiceId, task.Revision)}");
-        // Each entry of the log brings ids of its own: all tasks of a service or a node would keep one each.
+        // Reuses the stored ID strings. Otherwise each task would retain the copies from its own log entry.
         var node = task.NodeId is { } id && FindNode(id) is { } known ? known.Id : task.NodeId;
         var stored = task with
         {
@@ -209,13 +209,13 @@ internal sealed class StateBuilder
         var name = value.UniqueName is { } unique ? StateSnapshot.NameKey(table, unique) : null;
         if (name is not null && _names.TryGetValue(name, out var owner) && owner != value.Key)
             return false;
-        Forget(table, old);
+        RemoveName(table, old);
         if (name is not null)
             _names[name] = value.Key;
         return true;
     }
 
-    private void Forget(Table table, IStoreObject? old)
+    private void RemoveName(Table table, IStoreObject? old)
     {
         if (old?.UniqueName is { } name)
             _names.Remove(StateSnapshot.NameKey(table, name));

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>A newer state and what led to it.</summary>
-/// <param name="Keys">what changed since the reader's last state; null = too much to say: look at everything</param>
+/// <summary>A new snapshot and its changed keys.</summary>
+/// <param name="Keys">the keys changed since the reader's last snapshot; null if the reader must resync</param>
 public sealed record StateChange(StateSnapshot Snapshot, ImmutableArray<ChangedKey>? Keys);
 
 /// <summary>One object that was put or deleted.</summary>

@@ -10,12 +10,12 @@ public sealed record StateImage
 {
     public const int CurrentFormat = Transaction.CurrentFormat;
 
-    /// <summary>The state's <see cref="StateSnapshot.Level"/>: whoever knows that can read all that is in it.</summary>
+    /// <summary>The state's <see cref="StateSnapshot.Level"/>. A reader must support this format.</summary>
     [Key(0)] public int Format { get; init; } = CurrentFormat;
 
     [Key(1)] public ImmutableArray<IStoreObject> Objects { get; init; } = [];
 
-    /// <summary>Null while an older manager could be sent it: that one keeps none.</summary>
+    /// <summary>Null while the snapshot could be sent to an older manager, which stores no events.</summary>
     [Key(2)] public EventImage? Events { get; init; }
 
     public static StateImage Of(StateSnapshot state) => new()

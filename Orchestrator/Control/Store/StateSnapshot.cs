@@ -4,9 +4,7 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>
-/// The whole state at one log index. Immutable: read it from any thread, without locks, for as long as you like.
-/// </summary>
+/// <summary>The whole state at one log index. Immutable, and safe to read from any thread without locks.</summary>
 /// <remarks>
 /// <see cref="In"/> gives the view of one namespace, whose tables, lookups and task lists omit all other namespaces.
 /// Claims, node usage and events are the same in every view.
@@ -31,8 +29,8 @@ public sealed class StateSnapshot
     public ulong Index { get; internal init; }
 
     /// <summary>
-    /// The highest format that an entry of the log had: managers that know only lower ones cannot go on from here. What
-    /// needs more is proposed when this has risen, see <see cref="Formats"/>.
+    /// The highest format of any applied log entry. Managers that support only lower formats cannot continue from here.
+    /// Changes that need a higher format are proposed only after it has risen; see <see cref="Formats"/>.
     /// </summary>
     public int Level { get; internal init; } = Formats.Lowest;
 
@@ -41,7 +39,7 @@ public sealed class StateSnapshot
 
     public SortedMap<Cluster> Clusters => (SortedMap<Cluster>)Tables[(int)Table.Clusters];
 
-    /// <summary>By id, as the other tables; in ordinal order.</summary>
+    /// <summary>By ID in ordinal order, like the other tables.</summary>
     public SortedMap<Node> Nodes => (SortedMap<Node>)Tables[(int)Table.Nodes];
 
     public SortedMap<Service> Services => Visible((SortedMap<Service>)Tables[(int)Table.Services]);
@@ -62,7 +60,7 @@ public sealed class StateSnapshot
 
     public SortedMap<PageToken> PageTokens => (SortedMap<PageToken>)Tables[(int)Table.PageTokens];
 
-    /// <summary>Addresses outside that are told of events.</summary>
+    /// <summary>Event webhooks.</summary>
     public SortedMap<Hook> Hooks => (SortedMap<Hook>)Tables[(int)Table.Hooks];
 
     public SortedMap<ServiceHook> ServiceHooks =>
@@ -80,7 +78,7 @@ public sealed class StateSnapshot
     /// <summary>By name.</summary>
     public SortedMap<UnplacedVolume> UnplacedVolumes => (SortedMap<UnplacedVolume>)Tables[(int)Table.UnplacedVolumes];
 
-    /// <summary>What only one object can have, and the key of the one that has it: see <see cref="Claim"/>.</summary>
+    /// <summary>Maps each <see cref="Claim"/> to its owner's key.</summary>
     public SortedMap<string> Claims { get; internal init; } = SortedMap<string>.Empty;
 
     public EventLog Events { get; internal set; } = EventLog.Empty;
@@ -138,9 +136,8 @@ public sealed class StateSnapshot
     /// <summary>The service of this exact name, ignoring case.</summary>
     public Service? ServiceNamed(string name) => Named(StoredKinds.Services, name);
 
-    /// <summary>The service that a spec means, by name or whole id. Call it on the view of the spec's namespace.
-    /// </summary>
-    public Service? ServiceMeant(string nameOrId) => ServiceNamed(nameOrId) ?? Service(new ServiceId(nameOrId));
+    /// <summary>Resolves a spec's reference by name or full ID. Call it on the view of the spec's namespace.</summary>
+    public Service? ResolveService(string nameOrId) => ServiceNamed(nameOrId) ?? Service(new ServiceId(nameOrId));
 
     public SwarmNetwork? Network(NetworkId id) => Networks.GetValueOrDefault(id.Value);
 
@@ -153,7 +150,7 @@ public sealed class StateSnapshot
     /// <summary>The config that has this exact name now, ignoring case.</summary>
     public Config? ConfigNamed(string name) => Named(StoredKinds.Configs, name);
 
-    /// <summary>Carries the ports that are published on every node; null when it was removed, or never made.</summary>
+    /// <summary>The routing mesh's network; null if it was removed or never created.</summary>
     public SwarmNetwork? IngressNetwork
     {
         get
@@ -166,9 +163,9 @@ public sealed class StateSnapshot
     }
 
     /// <summary>
-    /// Those on which the service and its tasks have addresses of ours: what it names, else <c>ingress</c> when ports
-    /// are published on every node, when it has a domain, or when the engine's default bridge would connect the tasks
-    /// to another namespace. None for tasks that share the network of others.
+    /// The overlay networks on which the service and its tasks get addresses. Without any in the spec, it is
+    /// <c>ingress</c> if the service has ingress ports or a domain, or if the engine's default bridge would connect the
+    /// tasks to another namespace. Empty for tasks that share another task's network.
     /// </summary>
     public ImmutableArray<SwarmNetwork> NetworksOf(ServiceSpec spec)
     {
@@ -194,11 +191,11 @@ public sealed class StateSnapshot
     /// <summary>The service's stored revisions, oldest first.</summary>
     public IEnumerable<ServiceRevision> RevisionsOf(ServiceId service) => ContentOf(service).Revisions.All;
 
-    /// <summary>Ids of services that have revisions, gone ones included: revisions go last.</summary>
+    /// <summary>The IDs of services that have revisions, including removed ones: revisions are deleted last.</summary>
     public IEnumerable<string> ServicesWithHistory =>
         _isVisible is null ? ByService.Keys : ByService.Keys.Where(id => IsOwn(new ServiceId(id)));
 
-    /// <summary>The spec a task was made from. It is there as long as the task is.</summary>
+    /// <summary>The spec that the task was created from. It is stored as long as the task is.</summary>
     public ServiceSpec SpecOf(ServiceTask task)
     {
         var revision = Unscoped.Revision(task.ServiceId, task.Revision);
@@ -207,8 +204,8 @@ public sealed class StateSnapshot
     }
 
     /// <summary>
-    /// How long the service's tasks may take to stop, null = <see cref="Defaults.StopGracePeriod"/>. The newest word
-    /// counts for all of them: who gives them more time wants that of those, too, that this very update stops.
+    /// The stop grace period of the service's tasks; null = <see cref="Defaults.StopGracePeriod"/>. The newest
+    /// revision applies to all tasks, so a longer period also covers the tasks that its own update stops.
     /// </summary>
     public TimeSpan? StopGraceOf(ServiceId service) =>
         RevisionsOf(service).LastOrDefault()?.Spec.Template.Container.StopGracePeriod;
@@ -229,16 +226,12 @@ public sealed class StateSnapshot
     /// <summary>The tasks that hold resources, and share network or volumes of that one.</summary>
     public TaskMap SharersOf(TaskId task) => Sharers.GetValueOrDefault(task.Value, TaskMap.Empty);
 
-    /// <summary>
-    /// Tasks that wait for a node: without one, wanted, and not ended. Those of a service come together.
-    /// </summary>
+    /// <summary>Unassigned, unfinished tasks that are desired to run. A service's tasks are adjacent.</summary>
     public IEnumerable<ServiceTask> UnplacedTasks => Visible(Unplaced).Values;
 
     public bool HasUnplacedTasks => !Unplaced.IsEmpty;
 
-    /// <summary>
-    /// Node ids with how many tasks of the service hold resources there; a node may come more than once.
-    /// </summary>
+    /// <summary>Counts of the service's resource-holding tasks by node ID. A node may appear more than once.</summary>
     public IEnumerable<KeyValuePair<string, int>> PlacedOf(ServiceId service) => ContentOf(service).PlacedTasks();
 
     /// <summary>Tasks of the service that failed on a node or were rejected there, as long as they are kept.</summary>

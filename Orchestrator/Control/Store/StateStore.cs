@@ -44,7 +44,7 @@ public sealed class StateStore : IStateMachine
         }
     }
 
-    /// <summary>The state that the transaction would make of this one; nothing is stored.</summary>
+    /// <summary>A dry run: the state that would result from the transaction.</summary>
     /// <returns>the whole state, even of a namespace's view; null when it would be refused</returns>
     public static StateSnapshot? After(StateSnapshot state, Transaction transaction, out Refusal? refusal) =>
         After(state.Unscoped, state.Index + 1, transaction, out refusal);
@@ -91,8 +91,8 @@ public sealed class StateStore : IStateMachine
 
     /// <summary>
     /// Yields the newest state whenever it is newer than <paramref name="after"/>, with the keys changed since the last
-    /// yield. A slow reader skips states but misses no key; one whose first state is too long ago is told to look at
-    /// everything.
+    /// yield. A slow reader skips states but misses no key. If its starting index is too old, the keys are null and it
+    /// must resync.
     /// </summary>
     public async IAsyncEnumerable<StateChange> WatchAsync(ulong after, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -113,7 +113,7 @@ public sealed class StateStore : IStateMachine
                 await signal.WaitAsync(ct);
                 continue;
             }
-            // To look at everything would take a busy reader so long that it had to do it again, and for ever.
+            // Diff instead: a full resync could take so long that a busy reader would never catch up.
             if (change.Keys is null && last is not null)
                 change = change with { Keys = StateDifference.Between(last, change.Snapshot) };
             last = change.Snapshot;
@@ -136,7 +136,7 @@ public sealed class StateStore : IStateMachine
         builder.Level = Math.Max(builder.Level, transaction.Format);
         foreach (var change in transaction.Changes)
             if ((refusal = Check(builder, change, index, out var stored)) is not null
-                || (refusal = Make(builder, change, stored, index)) is not null)
+                || (refusal = ApplyChange(builder, change, stored, index)) is not null)
                 return null;
         refusal = null;
         return builder.Build(index);
@@ -154,7 +154,7 @@ public sealed class StateStore : IStateMachine
 
     private static Refusal Refused(RefusalKind kind, Change change) => new(kind, $"{change.Table}/{change.Key}");
 
-    private static Refusal? Make(
+    private static Refusal? ApplyChange(
         StateBuilder builder, Change change, IStoreObject? stored, ulong index) => change.Kind switch
     {
         ChangeKind.Put when change.Value is { } value => builder.CheckRoutes(stored, value)

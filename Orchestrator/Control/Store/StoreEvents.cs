@@ -4,11 +4,11 @@ namespace Orchestrator.Control.Store;
 internal static class StoreEvents
 {
     /// <param name="before">the state that the transaction was applied to</param>
-    /// <param name="after">the state that came of it</param>
+    /// <param name="after">the resulting state</param>
     public static EventLog After(StateSnapshot before, Transaction transaction, StateSnapshot after)
     {
         var at = MomentOf(before.Events, transaction);
-        // Managers of older versions have told none until now: from here on all of them have the same.
+        // Older managers have recorded no events, so all managers restart the log here to stay identical.
         if (before.Level < Formats.Events && after.Level >= Formats.Events && before.Cluster is not null)
             return EventLog.Behind(after.Index, at);
         var batch = new EventBatch(before, after, at);
@@ -30,7 +30,7 @@ internal static class StoreEvents
             ]
             : transaction.Changes;
 
-    /// <summary>When it was proposed, or about that, when an older version did it; never back in time.</summary>
+    /// <summary>The proposal time, estimated for entries of older versions. Never goes backwards.</summary>
     private static DateTimeOffset MomentOf(EventLog events, Transaction transaction)
     {
         var at = transaction.At;

@@ -2,8 +2,8 @@ using System.Diagnostics.Metrics;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>What the replicated state counts.</summary>
-/// <remarks>Readers take no lock here, so Docker's times of reads have no counterpart.</remarks>
+/// <summary>Metrics of the replicated store.</summary>
+/// <remarks>Reads take no lock, so Docker's read latency metrics have no counterpart.</remarks>
 internal static class StoreInstruments
 {
     public static readonly Histogram<double> Writes = Instruments.Seconds(

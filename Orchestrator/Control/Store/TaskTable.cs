@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>The tasks of the next snapshot with the indexes on them.</summary>
+/// <summary>Builds the task table of the next snapshot, and its indexes.</summary>
 internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 {
     private readonly SortedMapBuilder<ServiceTask> _all = state.Tasks.ToBuilder();
@@ -39,8 +39,7 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
 
     public ServiceTask? Find(string key) => _all.GetValueOrDefault(key);
 
-    /// <param name="old">what is stored; null when the task is new</param>
-    /// <param name="content">of its service</param>
+    /// <param name="old">the stored task; null if it is new</param>
     public void Put(ServiceTask? old, ServiceTask task, ServiceContentBuilder content)
     {
         if (old?.NodeId is { } oldNode && oldNode != task.NodeId)
@@ -106,15 +105,15 @@ internal sealed class TaskTable(StateSnapshot state, ServiceContents contents)
                 _sharers.Open(shared.TaskId.Value).Remove(task.Key);
     }
 
-    /// <summary>It waits for a node: wanted, and not ended.</summary>
+    /// <summary>The task is unassigned, unfinished, and desired to run.</summary>
     public static bool IsUnplaced(ServiceTask task) =>
         task.NodeId is null && !task.Status.State.IsTerminal() && task.Desired <= TaskState.Complete;
 
-    /// <summary>States are final from there on.</summary>
+    /// <summary>These states are terminal, so the result never changes back.</summary>
     private static bool HasFailed(ServiceTask task) =>
         task.NodeId is not null && task.Status.State is TaskState.Failed or TaskState.Rejected;
 
-    /// <summary>What its usage depends on.</summary>
+    /// <summary>The fields that determine the task's contribution to node usage.</summary>
     private static (NodeId? Node, bool Holds, ulong Revision) UseOf(ServiceTask task) =>
         (task.NodeId, task.Status.State.HoldsResources(), task.Revision);
 

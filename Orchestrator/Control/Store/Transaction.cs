@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>A decision as a list of changes, accepted or refused as a whole.</summary>
+/// <summary>A list of changes that is applied or rejected atomically.</summary>
 [MessagePackObject]
 public sealed record Transaction
 {
@@ -10,14 +10,14 @@ public sealed record Transaction
     public const int CurrentFormat = StoredKinds.CurrentFormat;
 
     /// <summary>
-    /// The lowest that can carry the changes, see <see cref="Formats"/>: a state machine that knows only lower numbers
-    /// stops instead of guessing.
+    /// The lowest format that can represent the changes; see <see cref="Formats"/>. A state machine that supports only
+    /// lower formats stops instead of guessing.
     /// </summary>
     [Key(0)] public int Format { get; init; } = Formats.Lowest;
 
     [Key(1)] public ImmutableArray<Change> Changes { get; init; } = [];
 
-    /// <summary>When it was decided. Only events depend on it; absent in those of older versions.</summary>
+    /// <summary>The time of the decision, used only for events. Absent in entries of older versions.</summary>
     [Key(2)] public DateTimeOffset At { get; init; }
 
     /// <summary>Id of a node that has just become the leader, for the events; else empty.</summary>
@@ -44,9 +44,7 @@ public enum ChangeKind
     Put = 0,
     Delete = 1,
 
-    /// <summary>
-    /// Changes nothing; refuses the transaction when the object is not the one the decision was made on.
-    /// </summary>
+    /// <summary>Changes nothing, but rejects the transaction if the object's version has changed.</summary>
     Require = 2,
 }
 
@@ -72,7 +70,7 @@ public sealed record Change
     public static Change Create(IStoreObject value) =>
         new() { Kind = ChangeKind.Put, Table = TableOf(value), Key = value.Key, Value = value };
 
-    /// <param name="value">made from the stored object by <c>with</c>: its version is the one it was decided on</param>
+    /// <param name="value">a modified copy of the stored object, whose version becomes the precondition</param>
     public static Change Update(IStoreObject value)
     {
         Invariant.Require(value.Meta.Version > 0, "an update is made from a stored object");

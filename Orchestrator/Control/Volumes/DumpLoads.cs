@@ -87,7 +87,7 @@ internal static class DumpLoads
                 return copy;
         var spec = state.SpecOf(task);
         foreach (var dependency in state.Volumes.IsEmpty ? [] : Dependencies.Of(spec))
-            if (state.In(spec.Namespace).ServiceMeant(dependency.Service) is { } source
+            if (state.In(spec.Namespace).ResolveService(dependency.Service) is { } source
                 && VolumeMounts.Of(source.Spec, source.Id, Math.Max(1, task.Slot))
                     .SelectMany(mount => draft.CopiesOf(mount.Name)).FirstOrDefault(IsLoading) is { } copy)
                 return copy;

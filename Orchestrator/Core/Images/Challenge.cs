@@ -3,12 +3,12 @@ using System.Net.Http.Headers;
 namespace Orchestrator.Core.Images;
 
 /// <summary>
-/// How a registry wants to be asked: <c>Bearer realm="https://…",service="…",scope="…"</c>, or <c>Basic</c>.
+/// A registry's authentication challenge: <c>Bearer realm="https://…",service="…",scope="…"</c>, or <c>Basic</c>.
 /// </summary>
-/// <param name="Realm">where tokens are given; null for Basic</param>
+/// <param name="Realm">the token server; null for Basic</param>
 internal sealed record Challenge(Uri? Realm, string Service, string Scope)
 {
-    /// <returns>null: nothing of it is understood</returns>
+    /// <returns>null if no challenge is supported</returns>
     public static Challenge? Read(IEnumerable<AuthenticationHeaderValue> headers)
     {
         var offers = headers.ToArray();
@@ -25,7 +25,7 @@ internal sealed record Challenge(Uri? Realm, string Service, string Scope)
     private static bool Is(AuthenticationHeaderValue offer, string scheme) =>
         offer.Scheme.Equals(scheme, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Pairs with commas between them; values in quotes may hold commas themselves.</summary>
+    /// <summary>Parses comma-separated name=value pairs. Quoted values may contain commas.</summary>
     private static Dictionary<string, string> Parts(string text)
     {
         var parts = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);

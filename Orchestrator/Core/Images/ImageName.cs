@@ -3,8 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 namespace Orchestrator.Core.Images;
 
 /// <summary>
-/// An image's name taken apart, <c>[HOST[:PORT]/]PATH[:TAG][@DIGEST]</c>. One without a host is of Docker Hub, and
-/// there one of a single word is in <c>library</c>.
+/// A parsed image reference, <c>[HOST[:PORT]/]PATH[:TAG][@DIGEST]</c>. The default host is Docker Hub, where a
+/// single-component path gets the prefix <c>library</c>.
 /// </summary>
 public sealed record ImageName
 {
@@ -12,7 +12,7 @@ public sealed record ImageName
 
     private const string DefaultTag = "latest";
     private const string HubLibrary = "library/";
-    private const int LongestTag = 128;
+    private const int MaxTagLength = 128;
 
     private ImageName()
     {
@@ -27,16 +27,15 @@ public sealed record ImageName
     /// <summary>Within the registry: <c>library/nginx</c>.</summary>
     public required string Path { get; init; }
 
-    /// <summary>Empty: none is named.</summary>
+    /// <summary>Empty if not specified.</summary>
     public string Tag { get; init; } = "";
 
-    /// <summary><c>sha256:…</c>; empty: none is named.</summary>
+    /// <summary><c>sha256:…</c>; empty if not specified.</summary>
     public string Digest { get; init; } = "";
 
-    /// <summary>What a registry is asked for: the content matters more than the tag beside it.</summary>
+    /// <summary>The manifest reference for registry requests. A digest takes precedence over a tag.</summary>
     public string Reference => Digest.Length > 0 ? Digest : TagOrDefault;
 
-    /// <summary>What a registry would be asked for if it said nothing of the content.</summary>
     public ImageName WithoutDigest => this with { Digest = "" };
 
     /// <summary>As it was written.</summary>
@@ -48,10 +47,10 @@ public sealed record ImageName
         : Path.StartsWith(HubLibrary, StringComparison.Ordinal) ? Path[HubLibrary.Length..]
         : Path;
 
-    /// <summary>The name with the content that it stands for now: <c>nginx:latest@sha256:…</c>.</summary>
+    /// <summary>The name pinned to a digest: <c>nginx:latest@sha256:…</c>.</summary>
     public string PinnedTo(string digest) => $"{Name}:{TagOrDefault}@{digest}";
 
-    /// <summary>As engines list it: without Docker Hub's host, and a tag beside a digest says nothing more.</summary>
+    /// <summary>The name as engines list it: without Docker Hub's host, and without a tag if it has a digest.</summary>
     public static string Listed(string text)
     {
         if (!TryParse(text, out var image))
@@ -61,7 +60,7 @@ public sealed record ImageName
         return image.Tag.Length > 0 ? $"{image.ListedName}:{image.Tag}" : image.ListedName;
     }
 
-    /// <summary>All that an engine lists such an image as: with and without its tag, and with its digest.</summary>
+    /// <summary>All names an engine may list for the image: with and without its tag, and with its digest.</summary>
     public static ImmutableArray<string> NamesOf(string text)
     {
         if (!TryParse(text, out var image))
@@ -70,7 +69,7 @@ public sealed record ImageName
         return image.Digest.Length == 0 ? [name, tagged] : [name, tagged, $"{name}@{image.Digest}"];
     }
 
-    /// <summary>A path of a program, or the id of an image, is no name that a registry knows.</summary>
+    /// <summary>Fails for executable paths and image IDs, which are not registry references.</summary>
     public static bool TryParse(string? text, [NotNullWhen(true)] out ImageName? image)
     {
         image = null;
@@ -88,10 +87,10 @@ public sealed record ImageName
         return true;
     }
 
-    /// <summary>It says what is in it, by a digest or as an image's own id: it can never mean another image.</summary>
+    /// <summary>Whether the reference is immutable: it has a digest or is an image ID.</summary>
     public static bool IsFixed(string text) => text.Contains('@', StringComparison.Ordinal) || IsDigest(text);
 
-    /// <summary>A host, and perhaps a port.</summary>
+    /// <summary>A host with an optional port.</summary>
     public static bool IsRegistry(string text) =>
         Uri.TryCreate($"https://{text}/", UriKind.Absolute, out var address)
         && address is { UserInfo: "", AbsolutePath: "/", Query: "", Fragment: "" };
@@ -101,7 +100,7 @@ public sealed record ImageName
         && text.Length - colon - 1 == (algorithm switch { "sha256" => 64, "sha512" => 128, _ => -1 })
         && text[(colon + 1)..].All(char.IsAsciiHexDigitLower);
 
-    /// <summary>The first word is a host if it looks like one: no path has dots, colons or capitals there.</summary>
+    /// <summary>The first component is a host if it is localhost or has a dot, colon or uppercase letter.</summary>
     private static (string Registry, string Path) Locate(string name)
     {
         var slash = name.IndexOf('/');
@@ -117,6 +116,6 @@ public sealed record ImageName
         word.Length > 0 && char.IsAsciiLetterOrDigit(word[0]) && char.IsAsciiLetterOrDigit(word[^1])
         && word.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '.' or '_' or '-'));
 
-    private static bool IsTag(string tag) => tag.Length is > 0 and <= LongestTag && tag[0] is not ('.' or '-')
+    private static bool IsTag(string tag) => tag.Length is > 0 and <= MaxTagLength && tag[0] is not ('.' or '-')
         && tag.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');
 }

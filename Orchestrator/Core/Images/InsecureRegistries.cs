@@ -3,10 +3,10 @@ using System.Net;
 namespace Orchestrator.Core.Images;
 
 /// <summary>
-/// Hosts whose registries may speak plain HTTP, or show a certificate that nobody vouches for, as docker takes them:
-/// this very host, which nobody can listen to, and those that its administrator names.
+/// Registries that may use plain HTTP or an untrusted certificate. As in Docker, these are the loopback addresses,
+/// which cannot be eavesdropped on, and the hosts that the administrator configures.
 /// </summary>
-/// <param name="named"><c>HOST</c>, <c>HOST:PORT</c> (of which the host counts) or <c>10.0.0.0/8</c></param>
+/// <param name="named"><c>HOST</c>, <c>HOST:PORT</c> (the port is ignored) or <c>10.0.0.0/8</c></param>
 public sealed class InsecureRegistries(params ImmutableArray<string> named)
 {
     private readonly ImmutableArray<IPNetwork> _networks =

@@ -6,21 +6,19 @@ using System.Text.Json;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>
-/// Asks registries what they have, as the engine would, without one.
-/// </summary>
-/// <param name="network">made when a registry is asked for the first time</param>
-/// <param name="insecure">all others are spoken to with TLS only</param>
+/// <summary>Queries image registries directly, without an engine.</summary>
+/// <param name="network">called on the first request</param>
+/// <param name="insecure">all other registries require TLS</param>
 public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureRegistries insecure, TimeProvider time)
     : IDisposable
 {
     private const int MaxResolved = 256;
     private const int MaxCachedChars = 8 * 1024;
 
-    /// <summary>For all questions together: somebody waits at a command line.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    /// <summary>Covers all requests of one operation, because a CLI user is waiting.</summary>
+    private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DialTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Lazy<HttpMessageInvoker> _http = new(() => new HttpMessageInvoker(network()));
 
@@ -32,21 +30,21 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
     {
     }
 
-    /// <param name="credentials">null: as anybody</param>
-    /// <exception cref="RegistryException">it does not answer, refuses, or has no such image</exception>
+    /// <param name="credentials">null for anonymous access</param>
+    /// <exception cref="RegistryException">no response, access denied, or no such image</exception>
     public Task<RegistryImage> FindAsync(ImageName image, RegistryCredentials? credentials, CancellationToken ct) =>
         GuardAsync(image.Registry, async limited =>
         {
-            var talk = new RegistryTalk(_http.Value, insecure, image.Registry, credentials);
+            var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
             // Docker Hub's rate limit counts each GET of a manifest, but no HEAD. The HEAD also proves access.
-            var head = await talk.HeadAsync($"{image.Path}/manifests/{image.Reference}", limited);
+            var head = await client.HeadAsync($"{image.Path}/manifests/{image.Reference}", limited);
             if (head is null || (image.Digest.Length > 0 && image.Digest != head.Digest))
-                return await DownloadAsync(talk, image, limited);
+                return await DownloadAsync(client, image, limited);
             if (_resolved.GetValueOrDefault(KeyOf(image, head.Digest))?.Image is { } known)
                 return known;
             try
             {
-                return await DownloadAsync(talk, image, limited);
+                return await DownloadAsync(client, image, limited);
             }
             catch (RegistryException e) when (e.Status == (int)HttpStatusCode.TooManyRequests)
             {
@@ -65,25 +63,25 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
         {
             if (_resolved.GetValueOrDefault(KeyOf(image, image.Digest))?.Manifest is not { } manifest)
                 return [];
-            var talk = new RegistryTalk(_http.Value, insecure, image.Registry, credentials);
+            var client = new RegistrySession(_http.Value, insecure, image.Registry, credentials);
             if (manifest.FirstImage is { Length: > 0 } digest)
             {
-                var answer = await talk.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.Types, limited);
-                manifest = ImageManifest.Read(answer.Body, answer.Type);
+                var response = await client.GetAsync($"{image.Path}/manifests/{digest}", ImageManifest.Types, limited);
+                manifest = ImageManifest.Read(response.Body, response.Type);
             }
             if (manifest.Config.Length == 0)
                 return [];
-            var config = await talk.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
+            var config = await client.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], limited);
             return ImageManifest.ReadVolumes(config.Body);
         }, ct);
 
-    /// <summary>Whether the registry takes the credentials.</summary>
-    /// <exception cref="RegistryException">it does not, or does not answer</exception>
+    /// <summary>Verifies the credentials with the registry.</summary>
+    /// <exception cref="RegistryException">the registry rejects them or does not respond</exception>
     public Task LoginAsync(string registry, RegistryCredentials credentials, CancellationToken ct) =>
         GuardAsync(registry, async limited =>
         {
-            var talk = new RegistryTalk(_http.Value, insecure, registry, credentials);
-            return await talk.GetAsync("", [], limited);
+            var client = new RegistrySession(_http.Value, insecure, registry, credentials);
+            return await client.GetAsync("", [], limited);
         }, ct);
 
     public void Dispose()
@@ -92,34 +90,34 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
             _http.Value.Dispose();
     }
 
-    private async Task<RegistryImage> DownloadAsync(RegistryTalk talk, ImageName image, CancellationToken ct)
+    private async Task<RegistryImage> DownloadAsync(RegistrySession client, ImageName image, CancellationToken ct)
     {
-        var answer = await talk.GetAsync($"{image.Path}/manifests/{image.Reference}", ImageManifest.Types, ct);
-        var manifest = ImageManifest.Read(answer.Body, answer.Type);
-        var digest = image.Digest.Length > 0 ? image.Digest : DigestOf(answer.Body, "sha256");
-        if (DigestOf(answer.Body, digest[..digest.IndexOf(':')]) != digest)
+        var response = await client.GetAsync($"{image.Path}/manifests/{image.Reference}", ImageManifest.Types, ct);
+        var manifest = ImageManifest.Read(response.Body, response.Type);
+        var digest = image.Digest.Length > 0 ? image.Digest : DigestOf(response.Body, "sha256");
+        if (DigestOf(response.Body, digest[..digest.IndexOf(':')]) != digest)
             throw new RegistryException(0, $"the registry {image.Registry} sent content that does not match {digest}");
         var platforms = manifest.Platforms;
         if (manifest.Config.Length > 0)
         {
-            var config = await talk.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], ct);
+            var config = await client.GetAsync($"{image.Path}/blobs/{manifest.Config}", [], ct);
             platforms = ImageManifest.ReadConfig(config.Body);
         }
         if (_resolved.Count >= MaxResolved)
             _resolved.Clear();
-        var found = new RegistryImage(manifest.MediaType, digest, answer.Body.Length) { Platforms = platforms };
+        var found = new RegistryImage(manifest.MediaType, digest, response.Body.Length) { Platforms = platforms };
         var isSmall = platforms.Sum(platform => platform.ToString().Length) <= MaxCachedChars;
         _resolved[KeyOf(image, digest)] = new(manifest with { Platforms = [] }, isSmall ? found : null);
         return found;
     }
 
-    private async Task<T> GuardAsync<T>(string registry, Func<CancellationToken, Task<T>> ask, CancellationToken ct)
+    private async Task<T> GuardAsync<T>(string registry, Func<CancellationToken, Task<T>> run, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(Patience, time);
+        using var limit = new CancellationTokenSource(TotalTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
-            return await ask(either.Token);
+            return await run(either.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
@@ -147,8 +145,8 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
 
     internal static SocketsHttpHandler OpenNetwork(InsecureRegistries insecure) => new()
     {
-        Proxy = new OutsideProxy(HttpClient.DefaultProxy),
-        ConnectTimeout = ConnectPatience,
+        Proxy = new EnvProxy(HttpClient.DefaultProxy),
+        ConnectTimeout = DialTimeout,
         MaxAutomaticRedirections = 5,
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
         SslOptions = new SslClientAuthenticationOptions

@@ -5,15 +5,15 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.Core.Images;
 
 /// <summary>
-/// What opens a registry, as clients send it in the header <c>X-Registry-Auth</c>: JSON in base64. A secret: it says
-/// nothing of itself when it is printed.
+/// Registry credentials, as clients send them in the header <c>X-Registry-Auth</c>: base64-encoded JSON.
+/// Secret: printing the object reveals no content.
 /// </summary>
 public sealed class RegistryCredentials
 {
-    /// <summary>The header of a client that has none.</summary>
+    /// <summary>The header value of a client without credentials.</summary>
     public const string None = "e30=";
 
-    /// <summary>What docker calls Docker Hub where it keeps credentials.</summary>
+    /// <summary>Docker Hub's key in Docker's credential store.</summary>
     public const string DockerHubServer = "https://index.docker.io/v1/";
 
     [JsonPropertyName("username")]
@@ -22,11 +22,11 @@ public sealed class RegistryCredentials
     [JsonPropertyName("password")]
     public string? Password { get; init; }
 
-    /// <summary>Stands for user and password where tokens are given.</summary>
+    /// <summary>Replaces user and password at the token server.</summary>
     [JsonPropertyName("identitytoken")]
     public string? IdentityToken { get; init; }
 
-    /// <summary>Shown to the registry as it is.</summary>
+    /// <summary>A bearer token that is sent to the registry unchanged.</summary>
     [JsonPropertyName("registrytoken")]
     public string? RegistryToken { get; init; }
 
@@ -46,7 +46,7 @@ public sealed class RegistryCredentials
 
     public string ToHeader() => Convert.ToBase64String(ToJson()).Replace('+', '-').Replace('/', '_');
 
-    /// <returns>null: the header is not what it should be</returns>
+    /// <returns>null if the header is empty or malformed</returns>
     public static RegistryCredentials? Read(string header)
     {
         if (header.Length == 0)
@@ -66,8 +66,8 @@ public sealed class RegistryCredentials
     }
 
     /// <summary>
-    /// The header when it may be shown to the image's registry, else nothing: a service may get an image of another
-    /// registry and keep its credentials. Those that name no registry are for any.
+    /// The header if it is for the image's registry, otherwise empty. A service may switch to another registry and keep
+    /// its old credentials. Credentials without a server address apply to any registry.
     /// </summary>
     public static string HeaderFor(string image, string header) =>
         header.Length > 0 && ImageName.TryParse(image, out var name)
@@ -80,7 +80,7 @@ public sealed class RegistryCredentials
     public static string HeaderForAny(IEnumerable<string> images, string header) =>
         images.Any(image => HeaderFor(image, header).Length > 0) ? header : "";
 
-    /// <summary>The registry as images name it, of an address as people and configurations write it.</summary>
+    /// <summary>Normalizes a configured server address to the registry host used in image names.</summary>
     public static string HostOf(string server)
     {
         var start = server.IndexOf("://", StringComparison.Ordinal) is var scheme and >= 0 ? scheme + 3 : 0;

@@ -1,21 +1,21 @@
 namespace Orchestrator.Core.Images;
 
-/// <summary>What a registry has under the name of an image at this moment.</summary>
-/// <param name="MediaType">of the manifest, or of the list of manifests</param>
-/// <param name="Digest"><c>sha256:…</c> of it</param>
-/// <param name="Size">of it, in bytes</param>
+/// <summary>The descriptor that an image name currently resolves to.</summary>
+/// <param name="MediaType">the media type of the manifest or manifest list</param>
+/// <param name="Digest">the manifest's digest, <c>sha256:…</c></param>
+/// <param name="Size">the manifest's size in bytes</param>
 public sealed record RegistryImage(string MediaType, string Digest, long Size)
 {
-    /// <summary>What it runs on; empty when the registry does not say.</summary>
+    /// <summary>Empty if the registry reports none.</summary>
     public ImmutableArray<ImagePlatform> Platforms { get; init; } = [];
 }
 
-/// <summary>In the words of images: <c>amd64</c>, <c>linux</c>, <c>v7</c>.</summary>
+/// <summary>A platform in OCI terms: <c>amd64</c>, <c>linux</c>, <c>v7</c>.</summary>
 public readonly record struct ImagePlatform(string Architecture, string Os, string Variant)
 {
     /// <summary>
-    /// What nodes must have to get it. As docker does: ARM of 32 bits is no condition (null), as its kinds differ and
-    /// 64-bit hosts run it.
+    /// The architecture that nodes must have. As in Docker, null (any) for 32-bit ARM, because its variants differ and
+    /// 64-bit hosts can run it.
     /// </summary>
     public string? Condition => Architecture == "arm" ? null : Architecture;
 }

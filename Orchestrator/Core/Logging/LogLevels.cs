@@ -3,12 +3,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Core.Logging;
 
-/// <summary>How much the daemon writes to its log, in all and by area. May be changed while it runs.</summary>
+/// <summary>The daemon's log levels, overall and per area. They can be changed at run time.</summary>
 public sealed class LogLevels
 {
     public const string Usual = "info";
 
-    /// <summary>The web server below all of them.</summary>
+    /// <summary>The area of the underlying web server.</summary>
     private const string Http = "http";
 
     private static readonly ImmutableArray<string> Areas =
@@ -32,12 +32,12 @@ public sealed class LogLevels
     /// <inheritdoc cref="Set"/>
     public LogLevels(string text = Usual) => _choice = Read(text);
 
-    /// <param name="text">a level for all, levels of areas, or both: <c>warning,agents=debug</c>; what it does not name
-    /// is as usual</param>
-    /// <exception cref="FormatException">no level, or no area, has that name</exception>
+    /// <param name="text">an overall level, per-area levels, or both: <c>warning,agents=debug</c>; omitted levels are
+    /// reset to the default</param>
+    /// <exception cref="FormatException">unknown level or area</exception>
     public void Set(string text) => _choice = Read(text);
 
-    /// <summary>As <see cref="Set"/> takes it.</summary>
+    /// <summary>In the format that <see cref="Set"/> accepts.</summary>
     public override string ToString() => string.Join(',', _choice.ByArea
         .Select(area => $"{area.Key}={WordOf(area.Value)}").Prepend(WordOf(_choice.All)));
 
@@ -47,7 +47,7 @@ public sealed class LogLevels
         var area = AreaOf(category);
         if (!choice.ByArea.IsEmpty && choice.ByArea.TryGetValue(area, out var own))
             return level >= own;
-        // It says of each request what only its author needs to know.
+        // The web server's per-request logs are only useful to its developers.
         return level >= choice.All && (area != Http || level >= LogLevel.Warning);
     }
 
@@ -55,14 +55,14 @@ public sealed class LogLevels
     {
         if (category is null || !category.StartsWith(LogCategories.Prefix, StringComparison.Ordinal))
             return category?.StartsWith("Microsoft.", StringComparison.Ordinal) == true ? Http : "";
-        var room = category.AsSpan(LogCategories.Prefix.Length);
-        var end = room.IndexOf('.');
-        room = end < 0 ? room : room[..end];
+        var name = category.AsSpan(LogCategories.Prefix.Length);
+        var end = name.IndexOf('.');
+        name = end < 0 ? name : name[..end];
         foreach (var area in Areas)
-            if (room.Equals(area, StringComparison.OrdinalIgnoreCase))
+            if (name.Equals(area, StringComparison.OrdinalIgnoreCase))
                 return area;
         foreach (var module in HostingModules)
-            if (room.SequenceEqual(module))
+            if (name.SequenceEqual(module))
                 return "hosting";
         return "";
     }

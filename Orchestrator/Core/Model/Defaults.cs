@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>What an absent setting means. Docker's values, except where a comment says otherwise.</summary>
+/// <summary>Default settings. They are Docker's, unless a comment says otherwise.</summary>
 public static class Defaults
 {
     public const int TaskHistoryLimit = 5;
@@ -9,29 +9,28 @@ public static class Defaults
     public static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Swarm mode restarts a crash loop at the same pace for ever; here failures in a row double the delay up to this.
+    /// Consecutive failures double the restart delay up to this cap. Swarm mode uses a constant delay.
     /// </summary>
     public static readonly TimeSpan RestartDelayCap = TimeSpan.FromMinutes(5);
 
-    /// <summary>A run this long ends a row of failures.</summary>
+    /// <summary>A run this long resets the count of consecutive failures.</summary>
     public static readonly TimeSpan StableRun = TimeSpan.FromMinutes(1);
 
-    /// <summary>Failures in a row from which <c>service ps</c> calls it a crash loop.</summary>
+    /// <summary>The number of consecutive failures that <c>service ps</c> reports as a crash loop.</summary>
     public const int CrashLoopFailures = 3;
 
     /// <summary>How long a new task of an update is watched for failure.</summary>
     public static readonly TimeSpan UpdateMonitor = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Tasks leave a drained node one after the other, each when another one has taken its place; after this time all
-    /// that are left go at once.
+    /// Tasks leave a drained node gradually, each once its replacement runs. After this time all remaining tasks stop.
     /// </summary>
     public static readonly TimeSpan DrainDeadline = TimeSpan.FromMinutes(1);
 
-    /// <summary>Of a cluster whose stored settings do not say it.</summary>
+    /// <summary>For a cluster whose stored settings have no value.</summary>
     public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>Of a cluster that is made now. Swarm mode notices a lost host after 15 seconds.</summary>
+    /// <summary>For new clusters. Swarm mode detects a lost host after 15 seconds.</summary>
     public static readonly TimeSpan NewHeartbeatPeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>Heartbeats a node may miss before it counts as down.</summary>
@@ -41,8 +40,8 @@ public static class Defaults
     public const int HeartbeatsToSuspect = 2;
 
     /// <summary>
-    /// For a daemon to start again, or another version of it: its host has ended the session, so it is not lost, and
-    /// its tasks go on.
+    /// The grace period for a daemon restart or upgrade. The host closed the session, so it is not lost, and its tasks
+    /// keep running.
     /// </summary>
     public static readonly TimeSpan DaemonRestart = TimeSpan.FromSeconds(15);
 
@@ -51,23 +50,23 @@ public static class Defaults
 
     public const int ClusterPort = 2377;
 
-    /// <summary>Of the API over TLS, as Docker's.</summary>
+    /// <summary>The TLS port of the API, as in Docker.</summary>
     public const int ApiPort = 2376;
 
     /// <summary>In the certificate of every manager's TLS listener, so a client can verify it under any address.
     /// </summary>
     public const string ApiServerName = "swarmnet-api";
 
-    /// <summary>TCP, of the host's own loopback unless another address is set.</summary>
+    /// <summary>The web UI's TCP port, on loopback unless another address is set.</summary>
     public const int PagePort = 2378;
 
     /// <summary>UDP, between all nodes.</summary>
     public const int DataPort = 4789;
 
-    /// <summary>Of 169.254.N.N, without those that a node uses itself.</summary>
-    public const int MostNodeNumbers = 16_383;
+    /// <summary>Limited by the range 169.254.N.N, excluding the addresses that a node uses itself.</summary>
+    public const int MaxNodeNumber = 16_383;
 
-    /// <summary>Prefix of the subnets that networks get when none is named.</summary>
+    /// <summary>The prefix length of automatically allocated subnets.</summary>
     public const int SubnetSize = 24;
 
     public static readonly ImmutableArray<string> AddressPools = ["10.0.0.0/8"];

@@ -30,7 +30,7 @@ public readonly record struct NetworkId(string Value) : IStringId<NetworkId>
     public override string ToString() => Value;
 }
 
-/// <summary>Of a secret or config.</summary>
+/// <summary>The ID of a secret or config.</summary>
 public readonly record struct FileId(string Value) : IStringId<FileId>
 {
     public static FileId From(string value) => new(value);
@@ -38,7 +38,7 @@ public readonly record struct FileId(string Value) : IStringId<FileId>
     public override string ToString() => Value;
 }
 
-/// <summary>Of a hook, be it for events or for a service.</summary>
+/// <summary>The ID of an event webhook or a deploy webhook.</summary>
 public readonly record struct HookId(string Value) : IStringId<HookId>
 {
     public static HookId From(string value) => new(value);

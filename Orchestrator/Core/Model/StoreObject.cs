@@ -50,7 +50,6 @@ public interface IStoreObject
 
     ObjectMeta Meta { get; }
 
-    /// <summary>The same object with other system data.</summary>
     IStoreObject WithMeta(ObjectMeta meta);
 }
 

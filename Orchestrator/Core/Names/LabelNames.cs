@@ -7,7 +7,7 @@ public static class LabelNames
 {
     public const string Prefix = "swarmnet.";
 
-    // Of the cluster.
+    // Cluster labels.
     public const string DownAfter = "swarmnet.down-after";
     public const string MemoryEviction = "swarmnet.memory-eviction";
     public const string Overcommit = "swarmnet.overcommit";
@@ -15,16 +15,16 @@ public static class LabelNames
     public const string SuspectAfter = "swarmnet.suspect-after";
     public const string UsageWeights = "swarmnet.usage-weights";
 
-    // Of a node.
+    // Node labels.
     public const string DrainDeadline = "swarmnet.drain-deadline";
     public const string MoveVolumes = "swarmnet.move-volumes";
     public const string NodeWeight = "swarmnet.weight";
     public const string Slots = "swarmnet.slots";
 
-    /// <summary>Of a container that is never started. The value is its purpose.</summary>
+    /// <summary>Marks a container that is never started. The value is its purpose.</summary>
     public const string Inert = "swarmnet.inert";
 
-    // In answers of the API only: among the engine's labels of a node, and the labels of a task.
+    // Only in API responses, among a node's engine labels or a task's labels.
     public const string DiskFull = "swarmnet.disk-full";
     public const string DiskPressure = "swarmnet.disk-pressure";
     public const string MemoryPressure = "swarmnet.memory-pressure";
@@ -37,15 +37,15 @@ public static class LabelNames
     public const string RestartNotBefore = "swarmnet.restart.not-before";
     public const string RestartReplaces = "swarmnet.restart.replaces";
 
-    /// <summary><c>NAMESPACE/SERVICE</c>, of a task of another namespace in the list of a node's tasks.</summary>
+    /// <summary><c>NAMESPACE/SERVICE</c>, on a task of another namespace in a node's task list.</summary>
     public const string Service = "swarmnet.service";
 
-    /// <summary>From 1, of a job's task.</summary>
+    /// <summary>The slot of a job's task, from 1.</summary>
     public const string Slot = "swarmnet.slot";
 
-    // Of containers and networks on a host's engine, which only the node itself reads.
+    // Labels of engine containers and networks, read only by the node itself.
 
-    /// <summary>What makes a container ours: the id of the cluster whose task it is.</summary>
+    /// <summary>The ID of the task's cluster. It marks a container as managed by swarmnet.</summary>
     public const string ClusterId = "swarmnet.cluster.id";
 
     public const string TaskId = "swarmnet.task.id";
@@ -61,22 +61,22 @@ public static class LabelNames
     /// <summary>The id of the record of a container that <c>docker run</c> placed through a manager.</summary>
     public const string StandaloneId = "swarmnet.standalone.id";
 
-    /// <summary>Of an engine's network: the id of the cluster's network that it stands for.</summary>
+    /// <summary>On an engine's network: the ID of the corresponding cluster network.</summary>
     public const string NetworkId = "swarmnet.network.id";
 
     /// <summary>On an engine's volume: the id of the cluster's volume.</summary>
     public const string VolumeId = "swarmnet.volume.id";
 
     /// <summary>
-    /// Networks that the container has to join before its start, as JSON. Present when the engine could not take them
-    /// with its creation.
+    /// The networks to connect before the container starts, as JSON. Present if the engine could not attach them at
+    /// creation.
     /// </summary>
     public const string Joins = "swarmnet.joins";
 
-    /// <summary>Present when the container's log is raw: the engine's list does not tell.</summary>
+    /// <summary>Present if the container's log is raw, which the engine's container list does not show.</summary>
     public const string Tty = "swarmnet.tty";
 
-    /// <summary>No label, but an option of an endpoint: which attachment of the cluster it stands for.</summary>
+    /// <summary>An endpoint option, not a label: identifies the corresponding cluster attachment.</summary>
     public const string AttachOption = "swarmnet.attach";
 
     public static ImmutableArray<string> OfCluster { get; } =

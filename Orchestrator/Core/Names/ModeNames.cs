@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>The modes of services, as people write them.</summary>
+/// <summary>The user-facing names of service modes.</summary>
 public static class ModeNames
 {
     public const string Replicated = "replicated";

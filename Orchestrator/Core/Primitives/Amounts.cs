@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Amounts of memory and CPU for people.</summary>
+/// <summary>Formats memory and CPU amounts for display.</summary>
 public static class Amounts
 {
     private const long Billion = 1_000_000_000;

@@ -2,8 +2,6 @@ namespace Orchestrator.Core.Primitives;
 
 public static class Cancellation
 {
-    /// <summary>
-    /// Cancels on another thread: whoever holds a lock must not run the work of those who wait for the cancellation.
-    /// </summary>
+    /// <summary>Cancels on another thread, so that callbacks do not run under the caller's lock.</summary>
     public static void CancelSoon(this CancellationTokenSource source) => source.CancelAfter(TimeSpan.Zero);
 }

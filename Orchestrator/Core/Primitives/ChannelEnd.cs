@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Primitives;
 
 internal static class ChannelEnd
 {
-    /// <summary>The channel ends with the work that writes to it: its reader hears why it failed.</summary>
+    /// <summary>Completes the channel when its producer ends, and passes any exception to the reader.</summary>
     public static async Task EndWithAsync<T>(this ChannelWriter<T> writer, Task work)
     {
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -2,20 +2,16 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>
-/// Small files that are either the old one or the new one after a crash, never half of each, readable by the owner
-/// only.
-/// </summary>
+/// <summary>Atomic, crash-safe replacement of small files that only their owner can read.</summary>
 /// <remarks>
-/// Flushes by the system's own calls: the managed ones return normally when the disk refuses, and cannot flush a
-/// directory.
+/// Calls fsync directly: the managed flush methods ignore disk errors, and cannot flush a directory.
 /// </remarks>
 public static class DurableFile
 {
     private const string TemporarySuffix = ".tmp";
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    /// <exception cref="IOException">the disk refused; the old file is still there</exception>
+    /// <exception cref="IOException">the write failed; the old file remains</exception>
     public static void Replace(string path, ReadOnlySpan<byte> content)
     {
         var temporary = path + TemporarySuffix;
@@ -32,9 +28,9 @@ public static class DurableFile
         FlushDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>Makes a large file that was written under another name durable, and gives it its name.</summary>
-    /// <param name="written">in the same directory; open still</param>
-    /// <exception cref="IOException">the disk refused, or the name is taken and may not be replaced</exception>
+    /// <summary>Syncs a large file that was written under a temporary name, and renames it.</summary>
+    /// <param name="written">still open, and in the same directory</param>
+    /// <exception cref="IOException">a disk error, or the target exists and must not be overwritten</exception>
     public static void Publish(FileStream written, string path, bool overwrite)
     {
         written.Flush();
@@ -43,7 +39,7 @@ public static class DurableFile
         FlushDirectory(Path.GetDirectoryName(path)!);
     }
 
-    /// <summary>Removes the file, if there is one, so that it stays removed.</summary>
+    /// <summary>Durably removes the file, if it exists.</summary>
     public static void Remove(string path)
     {
         if (!File.Exists(path))

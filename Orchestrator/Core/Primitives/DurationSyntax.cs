@@ -3,8 +3,7 @@ using System.Text;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Durations as the API's tools write them: <c>1h2m3s</c>, <c>1.5s</c>, <c>10ms</c>; nanoseconds on the
-/// wire.</summary>
+/// <summary>Go-style durations: <c>1h2m3s</c>, <c>1.5s</c>, <c>10ms</c>. The API uses nanoseconds.</summary>
 public static class DurationSyntax
 {
     private const long Microsecond = 1_000;
@@ -14,7 +13,7 @@ public static class DurationSyntax
     private const long Hour = 60 * Minute;
     private const string Example = "use a value such as 90s, 1m30s or 500ms";
 
-    /// <exception cref="FormatException">says what is wrong with the text</exception>
+    /// <exception cref="FormatException">the text is not a valid duration</exception>
     public static long ParseNanoseconds(string text)
     {
         if (text is "0")

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Makes object ids: 25 characters of <c>[0-9a-z]</c>, about 129 random bits.</summary>
+/// <summary>Generates object IDs: 25 characters of <c>[0-9a-z]</c>, about 129 random bits.</summary>
 /// <remarks>Injected wherever a transaction is built; the id then travels inside the transaction.</remarks>
 public sealed class IdSource(Action<Span<byte>> fill)
 {

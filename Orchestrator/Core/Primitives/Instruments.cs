@@ -3,20 +3,20 @@ using System.Diagnostics.Metrics;
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>
-/// Makes what the daemon counts with. Using one takes no lock and allocates nothing, so it may stand on any path. Names
-/// are those that people see.
+/// Creates the daemon's metrics. Recording takes no lock and allocates nothing, so it is safe on hot paths.
+/// The names are user-visible.
 /// </summary>
 /// <remarks>
-/// A number that the state has already is not counted again, but read when somebody asks. Counters have no labels, and
-/// histograms one at most, of few values: what has begun stays until the daemon ends. A room has all of its instruments
-/// in one class, so that they are there as soon as it uses one.
+/// Values that the state already has are read on demand instead of counted. Counters have no labels, and histograms at
+/// most one of low cardinality, because a series lives until the daemon exits. Each module declares all its
+/// instruments in one class, so that they all appear when the first is used.
 /// </remarks>
 public static class Instruments
 {
     /// <summary>The name of every <see cref="Meter"/> of swarmnet.</summary>
     public const string MeterName = "swarmnet";
 
-    /// <summary>Bounds in seconds: those of Docker's timers, and finer and wider ones.</summary>
+    /// <summary>Bucket bounds in seconds: Docker's, extended at both ends.</summary>
     private static readonly InstrumentAdvice<double> Times = new()
     {
         HistogramBucketBoundaries =
@@ -25,19 +25,17 @@ public static class Instruments
         ],
     };
 
-    /// <summary>Of the whole process.</summary>
-    private static readonly Meter Own = new(MeterName);
+    private static readonly Meter ProcessMeter = new(MeterName);
 
-    /// <summary>How long something takes.</summary>
+    /// <summary>A histogram of durations.</summary>
     public static Histogram<double> Seconds(string name, string help) =>
-        Own.CreateHistogram(name, unit: null, help, tags: null, Times);
+        ProcessMeter.CreateHistogram(name, unit: null, help, tags: null, Times);
 
-    /// <summary>How often something has happened.</summary>
-    public static Counter<long> Count(string name, string help) => Own.CreateCounter<long>(name, null, help);
+    public static Counter<long> Count(string name, string help) => ProcessMeter.CreateCounter<long>(name, null, help);
 
-    /// <summary>How many there are now: each is added when it comes and taken off when it goes.</summary>
+    /// <summary>A gauge that callers increment and decrement.</summary>
     public static UpDownCounter<long> Present(string name, string help) =>
-        Own.CreateUpDownCounter<long>(name, null, help);
+        ProcessMeter.CreateUpDownCounter<long>(name, null, help);
 
     public static KeyValuePair<string, object?> Label(string name, string value) => new(name, value);
 }

@@ -17,5 +17,5 @@ public static class Invariant
     }
 }
 
-/// <summary>Something that cannot happen did. Nobody catches it but the top of a loop and Program.</summary>
+/// <summary>A violated invariant. Caught only at the top level of a loop and in Program.</summary>
 public sealed class InvariantException(string message) : Exception(message);

@@ -5,12 +5,12 @@ namespace Orchestrator.Core.Primitives;
 /// <summary>One port, or several in a row: <c>8080</c>, <c>8080-8085</c>.</summary>
 public readonly record struct PortRange(uint First, int Count)
 {
-    private const uint LastOfAll = 65535;
+    private const uint MaxPort = 65535;
 
     public uint Last => First + (uint)Count - 1;
 
-    /// <param name="example">how people write it here, for the message</param>
-    /// <exception cref="FormatException">says what is wrong with the text</exception>
+    /// <param name="example">a syntax example for the error message</param>
+    /// <exception cref="FormatException">the text is not a valid port or range</exception>
     public static PortRange Parse(string text, string example)
     {
         var dash = text.IndexOf('-', StringComparison.Ordinal);
@@ -23,7 +23,7 @@ public readonly record struct PortRange(uint First, int Count)
     /// <inheritdoc cref="Parse"/>
     public static uint ParsePort(string text, string example) =>
         uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            && port is > 0 and <= LastOfAll
+            && port is > 0 and <= MaxPort
             ? port
-            : throw new FormatException($"\"{text}\" is not a port from 1 to {LastOfAll}: {example}");
+            : throw new FormatException($"\"{text}\" is not a port from 1 to {MaxPort}: {example}");
 }

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Text files as people save them: UTF-8 with or without a mark, or UTF-16 as editors of Windows do.</summary>
+/// <summary>Decodes text files: UTF-8 with or without a BOM, or UTF-16 as saved by Windows editors.</summary>
 public static class SavedText
 {
-    /// <exception cref="FormatException">another encoding: the line, the cause, and what to do</exception>
+    /// <exception cref="FormatException">unsupported encoding</exception>
     public static string Decode(ReadOnlySpan<byte> bytes) => bytes switch
     {
         [0xEF, 0xBB, 0xBF, .. var rest] => Utf8(rest),
@@ -20,10 +20,10 @@ public static class SavedText
         for (var (at, length) = (0, 0); at < bytes.Length; at += length)
         {
             if (Rune.DecodeFromUtf8(bytes[at..], out _, out length) != OperationStatus.Done)
-                throw Wrong(bytes[..at].Count((byte)'\n'), $"byte 0x{bytes[at]:X2} is not valid UTF-8 (the "
+                throw EncodingError(bytes[..at].Count((byte)'\n'), $"byte 0x{bytes[at]:X2} is not valid UTF-8 (the "
                     + "encoding may be Latin-1, Windows-1252 or similar)");
             if (bytes[at] == 0)
-                throw Wrong(
+                throw EncodingError(
                     bytes[..at].Count((byte)'\n'),
                     "found a NUL byte (the encoding may be UTF-16 without a byte order mark)");
         }
@@ -43,6 +43,6 @@ public static class SavedText
         }
     }
 
-    private static FormatException Wrong(int linesBefore, string why) =>
+    private static FormatException EncodingError(int linesBefore, string why) =>
         new($"line {linesBefore + 1}: {why}: save the file as UTF-8");
 }

@@ -2,18 +2,18 @@ using System.Threading.Channels;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Tells one waiting loop that there is something to do; told often, it wakes once.</summary>
+/// <summary>Wakes a single waiting loop. Multiple signals coalesce into one wake-up.</summary>
 internal sealed class Signal(TimeProvider clock)
 {
     private readonly Channel<bool> _channel = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
 
-    /// <summary>From any thread; the loop goes on elsewhere.</summary>
+    /// <summary>Thread-safe. The waiter does not resume inline.</summary>
     public void Set() => _channel.Writer.TryWrite(true);
 
     public async Task WaitAsync(CancellationToken ct) => await _channel.Reader.ReadAsync(ct);
 
-    /// <summary>Completes when set, or after the timeout, or after some weeks.</summary>
+    /// <summary>Completes when set or after the timeout, which is capped at 49 days.</summary>
     public async Task WaitAsync(TimeSpan timeout, CancellationToken ct)
     {
         if (timeout <= TimeSpan.Zero || _channel.Reader.TryRead(out _))

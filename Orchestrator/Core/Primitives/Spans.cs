@@ -2,21 +2,21 @@ using System.Diagnostics;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Makes what traces consist of: what has a beginning and an end. Free while nobody collects it.</summary>
+/// <summary>Creates tracing spans. Costs nothing without a listener.</summary>
 public static class Spans
 {
     public const string SourceName = "swarmnet";
 
     private static readonly ActivitySource Own = new(SourceName);
 
-    /// <returns>null when nobody collects; ends when disposed</returns>
+    /// <returns>null without a listener; dispose to end the span</returns>
     public static Activity? Start(string name) => Own.StartActivity(name);
 
-    /// <summary>A request, as a part of what its client does.</summary>
-    /// <param name="parent">the client's <c>traceparent</c>; null or nonsense: it begins here</param>
+    /// <summary>Starts a server span for a request, as a child of the client's span.</summary>
+    /// <param name="parent">the client's <c>traceparent</c>; if null or invalid, a new trace starts</param>
     public static Activity? Answer(string name, string? parent)
     {
-        // The web server has one of its own there, which nobody collects, nor what belongs to it.
+        // Detach from the web server's activity: neither it nor its children are collected.
         Activity.Current = null;
         return Own.StartActivity(
             name, ActivityKind.Server,

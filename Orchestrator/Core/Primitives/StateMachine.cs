@@ -2,12 +2,11 @@ using System.Buffers;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>What a replicated log drives. Called by one loop only, in log order; what takes long is done beside it.
-/// </summary>
+/// <summary>The replicated state machine. One loop calls it, in log order; slow work runs off that loop.</summary>
 public interface IStateMachine
 {
     /// <summary>Applies one committed command. Deterministic: same commands, same state, on every member.</summary>
-    /// <param name="index">log index of the command, 1 or more, growing by each call</param>
+    /// <param name="index">log index of the command: at least 1, and increasing</param>
     /// <param name="command">the bytes that were proposed</param>
     /// <exception cref="InvalidDataException">the command cannot be read: the process must stop</exception>
     Applied Apply(ulong index, ReadOnlyMemory<byte> command);
@@ -15,18 +14,18 @@ public interface IStateMachine
     /// <summary>Runs several calls of <see cref="Apply"/>. Watchers need not be woken before the last one.</summary>
     void InBatch(Action apply) => apply();
 
-    /// <summary>The whole state as of the last applied command. Returns at once.</summary>
-    /// <returns>writes that state, the same bytes at every call, on any thread while commands are applied</returns>
+    /// <summary>Captures the state as of the last applied command. Returns immediately.</summary>
+    /// <returns>a deterministic serializer that may run on any thread while commands are applied</returns>
     Action<IBufferWriter<byte>> CaptureSnapshot();
 
     /// <summary>Reads a state that <see cref="CaptureSnapshot"/> wrote. On any thread; changes nothing.</summary>
-    /// <param name="index">the log index the snapshot stands for</param>
-    /// <returns>puts it in place of the whole state, at once; called by the loop</returns>
-    /// <exception cref="InvalidDataException">it cannot be read</exception>
+    /// <param name="index">the last log index included in the snapshot</param>
+    /// <returns>an action, called by the loop, that replaces the whole state in one step</returns>
+    /// <exception cref="InvalidDataException">the snapshot cannot be read</exception>
     Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot);
 }
 
-/// <summary>The way in to the replicated log.</summary>
+/// <summary>Submits commands to the replicated log.</summary>
 public interface IProposer
 {
     /// <summary>Completes when the command is durable, committed and applied here.</summary>
@@ -40,7 +39,7 @@ public interface IProposer
     ValueTask ReadBarrierAsync(CancellationToken ct);
 }
 
-/// <summary>What became of a committed command: accepted, or refused as a whole and without effect.</summary>
+/// <summary>The result of a committed command: accepted, or rejected as a whole without effect.</summary>
 /// <param name="Index">log index of the command</param>
 /// <param name="Refusal">null when accepted</param>
 public readonly record struct Applied(ulong Index, Refusal? Refusal)
@@ -55,7 +54,7 @@ public sealed record Refusal(RefusalKind Kind, string Subject);
 
 public enum RefusalKind
 {
-    /// <summary>The object changed since the decision was made: decide again.</summary>
+    /// <summary>The object changed since it was read: read it again and retry.</summary>
     Stale,
 
     /// <summary>The object is gone.</summary>
@@ -71,7 +70,7 @@ public enum RefusalKind
     InUse,
 }
 
-/// <summary>A proposal did not get through, for the stated reason.</summary>
+/// <summary>A proposal failed.</summary>
 public sealed class ProposalException(ProposalFailure failure, string message) : Exception(message)
 {
     public ProposalFailure Failure { get; } = failure;
@@ -84,6 +83,6 @@ public enum ProposalFailure
     ShuttingDown,
     NoLeader,
 
-    /// <summary>A manager that runs an older version could not read it.</summary>
+    /// <summary>A manager that runs an older version could not read the command.</summary>
     TooNew,
 }

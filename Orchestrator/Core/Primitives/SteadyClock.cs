@@ -1,9 +1,6 @@
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>
-/// The time for measuring how long something takes: nobody sets this clock, so nobody who waits by it is overdue at
-/// once, or waits for hours, because the host's clock was put right.
-/// </summary>
+/// <summary>A monotonic clock for durations and timeouts, unaffected by changes to the host's wall clock.</summary>
 public sealed class SteadyClock(TimeProvider time)
 {
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();

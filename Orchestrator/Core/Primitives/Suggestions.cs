@@ -5,7 +5,7 @@ public static class Suggestions
 {
     private const int MaxSuggestions = 3;
 
-    /// <summary>null when nothing is near enough to be meant.</summary>
+    /// <summary>Null when no name is close enough.</summary>
     public static string? DidYouMean(string typed, IEnumerable<string> known)
     {
         var near = Nearest(typed, known);

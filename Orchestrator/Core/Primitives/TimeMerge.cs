@@ -4,22 +4,22 @@ using System.Threading.Channels;
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>
-/// One stream of many, each of which is in the order of time. A source that is silent for too long holds up the others
-/// no more: what it says later comes when it comes. So does, for who follows, all that is new.
+/// Merges time-ordered streams into one. A source that stalls for too long no longer blocks the others: its later
+/// items are delivered in arrival order. When following, all new items are delivered in arrival order too.
 /// </summary>
-/// <param name="patience">for all the silence of one source</param>
-/// <param name="newFrom">items from that moment on are new; null: there is an end, and everything in order</param>
+/// <param name="patience">the maximum total wait for one source</param>
+/// <param name="newFrom">items from this time on are new; null when not following, so all items are sorted</param>
 internal sealed class TimeMerge<T>(
     Func<T, DateTimeOffset> timeOf, TimeSpan patience, DateTimeOffset? newFrom, TimeProvider clock)
 {
-    /// <summary>New ones that wait while older ones are read.</summary>
-    private const int Ahead = 16;
+    /// <summary>The number of new items buffered while older ones are read.</summary>
+    private const int BufferSize = 16;
 
     private readonly PriorityQueue<Head, (DateTimeOffset Time, int Source)> _heads = new();
-    private readonly Channel<T> _late = Channel.CreateBounded<T>(Ahead);
+    private readonly Channel<T> _late = Channel.CreateBounded<T>(BufferSize);
     private readonly List<Task> _pumps = [];
 
-    /// <summary>Once. A source that ends with an exception ends all.</summary>
+    /// <summary>Call only once. An exception from any source ends the merged stream.</summary>
     public async IAsyncEnumerable<T> ReadAsync(
         IReadOnlyList<ChannelReader<T>> sources, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -29,17 +29,17 @@ internal sealed class TimeMerge<T>(
                 yield return item;
             yield break;
         }
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         try
         {
-            // All may be silent together: their time is the same.
+            // The initial waits overlap: all sources are timed from the same start.
             var begin = clock.GetTimestamp();
             for (var i = 0; i < sources.Count; i++)
-                await TakeAsync(new Source(sources[i], i) { Waited = clock.GetElapsedTime(begin) }, life.Token);
+                await TakeAsync(new Source(sources[i], i) { Waited = clock.GetElapsedTime(begin) }, lifetime.Token);
             while (_heads.TryDequeue(out var head, out _))
             {
                 yield return head.Item;
-                await TakeAsync(head.Source, life.Token);
+                await TakeAsync(head.Source, lifetime.Token);
             }
             var pumping = _late.Writer.EndWithAsync(PumpAllAsync());
             await foreach (var item in _late.Reader.ReadAllAsync(ct))
@@ -48,7 +48,7 @@ internal sealed class TimeMerge<T>(
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await Task.WhenAll(_pumps).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -58,21 +58,21 @@ internal sealed class TimeMerge<T>(
         if (!source.Reader.TryRead(out var item))
         {
             var next = source.Reader.WaitToReadAsync(ct).AsTask();
-            if (!await ComesInTimeAsync(source, next, ct))
+            if (!await WaitForItemAsync(source, next, ct))
             {
                 _pumps.Add(PumpAsync(source, next, ct));
                 return;
             }
             if (!await next || !source.Reader.TryRead(out item))
-                return; // its end
+                return; // the source completed
         }
         if (timeOf(item) is var time && time < newFrom.GetValueOrDefault(DateTimeOffset.MaxValue))
             _heads.Enqueue(new Head(source, item), (time, source.Number));
         else
-            _pumps.Add(PumpAsync(source, PassOnAsync(item, ct), ct));
+            _pumps.Add(PumpAsync(source, ForwardAsync(item, ct), ct));
     }
 
-    private async Task<bool> ComesInTimeAsync(Source source, Task next, CancellationToken ct)
+    private async Task<bool> WaitForItemAsync(Source source, Task next, CancellationToken ct)
     {
         if (next.IsCompleted)
             return true;
@@ -86,13 +86,13 @@ internal sealed class TimeMerge<T>(
         return first == next;
     }
 
-    private async Task<bool> PassOnAsync(T item, CancellationToken ct)
+    private async Task<bool> ForwardAsync(T item, CancellationToken ct)
     {
         await _late.Writer.WriteAsync(item, ct);
         return true;
     }
 
-    /// <param name="next">whether there is more</param>
+    /// <param name="next">completes with true if the source has more items</param>
     private async Task PumpAsync(Source source, Task<bool> next, CancellationToken ct)
     {
         while (await next)
@@ -103,7 +103,7 @@ internal sealed class TimeMerge<T>(
         }
     }
 
-    /// <summary>Fails with the first that fails, although the others go on.</summary>
+    /// <summary>Throws as soon as one pump fails, without waiting for the others.</summary>
     private async Task PumpAllAsync()
     {
         await foreach (var pump in Task.WhenEach(_pumps))
@@ -114,7 +114,7 @@ internal sealed class TimeMerge<T>(
 
     private sealed record Source(ChannelReader<T> Reader, int Number)
     {
-        /// <summary>How long it was silent while the others had to wait for it.</summary>
+        /// <summary>Total time that this source has blocked the others.</summary>
         public TimeSpan Waited { get; set; }
     }
 }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Lets through a burst, then a steady rate. For requests of whoever can reach the port.</summary>
+/// <summary>Rate-limits requests from untrusted clients: allows a burst, then a steady rate.</summary>
 internal sealed class TokenBucket(int burst, double perSecond, TimeProvider time)
 {
     private readonly Lock _gate = new();

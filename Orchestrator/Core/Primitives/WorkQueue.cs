@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>
-/// Keys to look at, now or later; a key that is added again waits once, at the earliest moment. Used by one loop only.
+/// Keys to process now or later. A key added twice is queued once, for the earlier time. Not thread-safe.
 /// </summary>
 public sealed class WorkQueue<TKey> where TKey : IComparable<TKey>
 {

@@ -12,10 +12,10 @@ public enum BackupFault
     NewerVersion,
     WrongPassphrase,
 
-    /// <summary>The end is missing.</summary>
+    /// <summary>The file is truncated.</summary>
     CutShort,
 
-    /// <summary>Bytes are not those that were written.</summary>
+    /// <summary>The file was modified or corrupted.</summary>
     Changed,
 
     TooLarge,

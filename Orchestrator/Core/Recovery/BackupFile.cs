@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Recovery;
 
-/// <summary>A backup as a stream of bytes: a header (<see cref="BackupKey"/>) and sealed pieces.</summary>
+/// <summary>The backup file format: a header (<see cref="BackupKey"/>) followed by encrypted chunks.</summary>
 internal static class BackupFile
 {
     public static async Task WriteAsync(
@@ -12,17 +12,17 @@ internal static class BackupFile
         {
             var length = Math.Min(BackupFrame.Size, content.Length - offset);
             var isLast = offset + length == content.Length;
-            var piece = content.Span.Slice(offset, length);
-            await target.WriteAsync(BackupFrame.Seal(key, number, isLast, piece), ct);
+            var chunk = content.Span.Slice(offset, length);
+            await target.WriteAsync(BackupFrame.Seal(key, number, isLast, chunk), ct);
             if (isLast)
                 return;
             offset += length;
         }
     }
 
-    /// <summary>The content, once every byte of the file is known to be right.</summary>
-    /// <param name="most">bytes of content at most</param>
-    /// <exception cref="BackupException">it cannot be used</exception>
+    /// <summary>Returns the content after verifying the whole file.</summary>
+    /// <param name="most">maximum content size in bytes</param>
+    /// <exception cref="BackupException">the backup is unusable</exception>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
         Stream source, string passphrase, int most, CancellationToken ct)
     {
@@ -34,9 +34,9 @@ internal static class BackupFile
         {
             var prefix = await TakeWholeAsync(source, BackupFrame.PrefixSize, ct);
             isLast = BackupFrame.IsLast(prefix);
-            var length = BackupFrame.LengthOf(prefix) ?? throw BackupKey.Changed(Place(number));
+            var length = BackupFrame.LengthOf(prefix) ?? throw BackupKey.Changed(BadChunk(number));
             var sealedBytes = await TakeWholeAsync(source, length, ct);
-            var plain = BackupFrame.Open(key, number, isLast, sealedBytes) ?? throw BackupKey.Changed(Place(number));
+            var plain = BackupFrame.Open(key, number, isLast, sealedBytes) ?? throw BackupKey.Changed(BadChunk(number));
             if (content.Length + plain.Length > most)
                 throw new BackupException(BackupFault.TooLarge, $"the backup contains more than {most >> 20} MiB");
             content.Write(plain);
@@ -46,7 +46,7 @@ internal static class BackupFile
         return content.GetBuffer().AsMemory(0, (int)content.Length);
     }
 
-    private static string Place(ulong number) => $"chunk {number + 1} failed the integrity check";
+    private static string BadChunk(ulong number) => $"chunk {number + 1} failed the integrity check";
 
     private static async Task<byte[]> TakeWholeAsync(Stream source, int count, CancellationToken ct)
     {
@@ -54,7 +54,7 @@ internal static class BackupFile
         return bytes.Length == count ? bytes : throw BackupKey.CutShort();
     }
 
-    /// <summary>Fewer at the end of the file.</summary>
+    /// <summary>Returns fewer bytes at the end of the file.</summary>
     private static async Task<byte[]> TakeAsync(Stream source, int count, CancellationToken ct)
     {
         var bytes = new byte[count];

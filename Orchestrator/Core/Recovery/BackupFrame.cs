@@ -4,22 +4,22 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Core.Recovery;
 
 /// <summary>
-/// One piece of a backup: its sealed length u32 with the highest bit set on the last one, and the sealed bytes.
+/// One chunk of a backup: the ciphertext length (u32, highest bit set on the last chunk), then the ciphertext.
 /// </summary>
 /// <remarks>
-/// The file's header, the number of the piece and whether it is the last are associated data: pieces that are missing,
-/// moved, doubled or of another file do not open.
+/// The file header, the chunk number and the last-chunk flag are associated data. Missing, reordered, duplicated or
+/// foreign chunks therefore fail authentication.
 /// </remarks>
 internal static class BackupFrame
 {
-    /// <summary>Bytes of content in each but the last, which may have fewer.</summary>
+    /// <summary>Content bytes per chunk. The last chunk may be smaller.</summary>
     public const int Size = 1024 * 1024;
 
     public const int PrefixSize = sizeof(uint);
 
     private const uint Last = 1u << 31;
 
-    /// <summary>With its prefix.</summary>
+    /// <summary>Returns the encrypted chunk, including its length prefix.</summary>
     public static byte[] Seal(BackupKey key, ulong number, bool isLast, ReadOnlySpan<byte> plain)
     {
         var frame = new byte[PrefixSize + plain.Length + AtRestCipher.TagSize];
@@ -29,7 +29,7 @@ internal static class BackupFrame
         return frame;
     }
 
-    /// <summary>Sealed bytes that follow; null when it cannot be a prefix.</summary>
+    /// <summary>The ciphertext length; null if the prefix is invalid.</summary>
     public static int? LengthOf(ReadOnlySpan<byte> prefix)
     {
         var length = BinaryPrimitives.ReadUInt32LittleEndian(prefix) & ~Last;
@@ -39,7 +39,7 @@ internal static class BackupFrame
     public static bool IsLast(ReadOnlySpan<byte> prefix) =>
         (BinaryPrimitives.ReadUInt32LittleEndian(prefix) & Last) != 0;
 
-    /// <summary>Null when it is not what was written there.</summary>
+    /// <summary>Decrypts a chunk; null if authentication fails.</summary>
     public static byte[]? Open(BackupKey key, ulong number, bool isLast, ReadOnlySpan<byte> sealedBytes)
     {
         var plain = new byte[sealedBytes.Length - AtRestCipher.TagSize];

@@ -5,26 +5,26 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Core.Recovery;
 
-/// <summary>The beginning of a backup file, and the cipher that it and the passphrase give.</summary>
+/// <summary>The header of a backup file, and the cipher derived from the header and the passphrase.</summary>
 /// <remarks>
 /// 64 bytes, little-endian: <c>swarmbak</c>, version u32, rounds of PBKDF2-SHA256 u32, salt (24), fingerprint of the
-/// key (8), and the first 16 bytes of the SHA-256 of all before. The fingerprint tells a wrong passphrase from a
-/// changed file; it helps nobody to guess, since each guess costs all the rounds with or without it.
+/// key (8), and the first 16 bytes of the SHA-256 of the preceding fields. The fingerprint distinguishes a wrong
+/// passphrase from a modified file. It does not speed up brute force: each guess still costs all the rounds.
 /// </remarks>
 internal sealed class BackupKey : IDisposable
 {
     public const int HeaderSize = 64;
 
-    /// <summary>What a guess at the passphrase costs; see OWASP's advice on storing passwords.</summary>
+    /// <summary>PBKDF2 iterations; see OWASP's advice on storing passwords.</summary>
     public const int Rounds = 600_000;
 
-    /// <summary>Characters. Shorter ones are guessed in no time by whoever gets the file.</summary>
+    /// <summary>In characters. Shorter passphrases are easy to brute-force offline.</summary>
     public const int ShortestPassphrase = 8;
 
     public const int LongestPassphrase = 1024;
 
     private const uint Version = 1;
-    private const uint MostRounds = 10_000_000;
+    private const uint MaxRounds = 10_000_000;
     private const int RoundsOffset = 12;
     private const int SaltOffset = 16;
     private const int FingerprintOffset = SaltOffset + AtRestCipher.SaltSize;
@@ -44,8 +44,8 @@ internal sealed class BackupKey : IDisposable
 
     private static ReadOnlySpan<byte> Magic => "swarmbak"u8;
 
-    /// <summary>For a new file. Takes a good part of a second, on purpose.</summary>
-    /// <param name="random">fills with bytes that nobody can guess</param>
+    /// <summary>Creates the key for a new file. Deliberately takes a large fraction of a second.</summary>
+    /// <param name="random">a cryptographically secure random source</param>
     public static BackupKey Create(string passphrase, Action<Span<byte>> random, int rounds = Rounds)
     {
         var header = new byte[HeaderSize];
@@ -59,8 +59,8 @@ internal sealed class BackupKey : IDisposable
         return Make(header, key);
     }
 
-    /// <param name="header">what the file begins with, <see cref="HeaderSize"/> bytes or all that there is</param>
-    /// <exception cref="BackupException">not a backup, a newer one, or another passphrase</exception>
+    /// <param name="header">the first <see cref="HeaderSize"/> bytes of the file, or fewer if it is shorter</param>
+    /// <exception cref="BackupException">not a backup, a newer format, or a wrong passphrase</exception>
     public static BackupKey Open(byte[] header, string passphrase)
     {
         if (!header.AsSpan().StartsWith(Magic))
@@ -72,7 +72,7 @@ internal sealed class BackupKey : IDisposable
             throw new BackupException(BackupFault.NewerVersion, $"this backup has format {version}, but this version "
                 + $"supports only format {Version}: restore it with the version that created it, or a newer one");
         var rounds = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(RoundsOffset));
-        if (!Checksum(header).AsSpan().SequenceEqual(header.AsSpan(ChecksumOffset)) || rounds is 0 or > MostRounds)
+        if (!Checksum(header).AsSpan().SequenceEqual(header.AsSpan(ChecksumOffset)) || rounds is 0 or > MaxRounds)
             throw Changed("its header failed the integrity check");
         var key = Derive(passphrase, header);
         if (BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(FingerprintOffset)) != AtRestCipher.Fingerprint(key))

@@ -4,27 +4,27 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Scheduling;
 
-/// <summary>What tasks are told by.</summary>
+/// <summary>The property by which an affinity selects tasks.</summary>
 internal enum AffinityKey
 {
-    /// <summary>Name or id of their service, or <c>self</c>.</summary>
+    /// <summary>The name or id of the task's service, or <c>self</c>.</summary>
     Service,
 
-    /// <summary>Their stack, or <c>self</c>.</summary>
+    /// <summary>The task's stack, or <c>self</c>.</summary>
     Stack,
 
-    /// <summary>A label of theirs or of their service.</summary>
+    /// <summary>A label of the task or its service.</summary>
     Label,
 
-    /// <summary>Their own name or id, or those of their container, or the name of their service.</summary>
+    /// <summary>The name or id of the task or its container, or the name of its service.</summary>
     Task,
 
-    /// <summary>Nothing of a task: an image that is present on the node.</summary>
+    /// <summary>An image that is present on the node, regardless of tasks.</summary>
     Image,
 }
 
 /// <summary>
-/// A condition on what is on a node, or near it: <c>service==cache</c>, <c>service!=~self</c>,
+/// A condition on the contents of a node or its topology domain: <c>service==cache</c>, <c>service!=~self</c>,
 /// <c>com.example.tier==frontend @ node.labels.zone</c>.
 /// </summary>
 public sealed class Affinity
@@ -36,7 +36,7 @@ public sealed class Affinity
 
     private Affinity(string text)
     {
-        var (expression, topology) = TakeApart(text);
+        var (expression, topology) = Split(text);
         (Text, IsSoft, Topology) = (text, expression.IsSoft, topology);
         Key = expression.Key switch
         {
@@ -53,7 +53,7 @@ public sealed class Affinity
         IsNegative = expression.Operator is ExpressionOperator.NoneOf or ExpressionOperator.Absent;
         NamesSelf = Key is AffinityKey.Service or AffinityKey.Stack
             && expression.Values.Any(value => value.Text == Self);
-        var affirmed = Affirmed(expression);
+        var affirmed = WithoutNegation(expression);
         PlainValue = affirmed is { Operator: ExpressionOperator.AnyOf, Values: [var only] }
             && ValuePattern.IsPlain(only.Text) ? only.Text : null;
         _condition = new Condition(affirmed, value => ValuePattern.Parse(
@@ -64,27 +64,27 @@ public sealed class Affinity
     /// <summary>As the user wrote it.</summary>
     public string Text { get; }
 
-    /// <summary>A wish: dropped when no node meets it.</summary>
+    /// <summary>A soft affinity is ignored when no node satisfies it.</summary>
     public bool IsSoft { get; }
 
-    /// <summary>Met where nothing matches.</summary>
+    /// <summary>Anti-affinity: satisfied where nothing matches.</summary>
     internal bool IsNegative { get; }
 
     internal AffinityKey Key { get; }
 
-    /// <summary>Of <see cref="AffinityKey.Label"/> and <see cref="AffinityKey.Stack"/>.</summary>
+    /// <summary>The label key, for <see cref="AffinityKey.Label"/> and <see cref="AffinityKey.Stack"/>.</summary>
     internal string Label { get; }
 
-    /// <summary>The service, or the stack, of the task that has the affinity is meant too.</summary>
+    /// <summary>The values include <c>self</c>: the service or stack of the task being placed.</summary>
     internal bool NamesSelf { get; }
 
-    /// <summary>The one value that is meant, when it is one; else null.</summary>
+    /// <summary>The value, if the expression has exactly one literal value; otherwise null.</summary>
     internal string? PlainValue { get; }
 
-    /// <summary>Nodes with one value of it are one place; null: each node is a place of its own.</summary>
+    /// <summary>The topology key: nodes with the same value form one domain. Null: each node is a domain.</summary>
     internal NodeAttribute? Topology { get; }
 
-    /// <param name="error">where it is wrong, and why</param>
+    /// <param name="error">the position and cause of the error</param>
     public static bool TryParse(
         string text, [NotNullWhen(true)] out Affinity? affinity, [NotNullWhen(false)] out string? error)
     {
@@ -102,14 +102,14 @@ public sealed class Affinity
         }
     }
 
-    /// <summary>Equal for two texts that mean the same; for one that is no affinity the text.</summary>
+    /// <summary>The canonical form, for comparison. Invalid text is only trimmed.</summary>
     public static string MeaningOf(string text)
     {
         try
         {
-            var (expression, topology) = TakeApart(text);
-            var place = topology is null ? "" : NodeAttribute.MeaningOf(topology.Key);
-            return $"{expression.Meaning(expression.Key, value => value)}\n@{place}";
+            var (expression, topology) = Split(text);
+            var domain = topology is null ? "" : NodeAttribute.MeaningOf(topology.Key);
+            return $"{expression.Meaning(expression.Key, value => value)}\n@{domain}";
         }
         catch (ExpressionException)
         {
@@ -117,10 +117,10 @@ public sealed class Affinity
         }
     }
 
-    /// <summary>Whether one of the values is meant, not looking at <see cref="IsNegative"/>.</summary>
+    /// <summary>Whether any of the values matches, ignoring <see cref="IsNegative"/>.</summary>
     internal bool Names(ReadOnlySpan<string> values) => _condition.Holds(values);
 
-    private static Expression Affirmed(Expression expression) => expression with
+    private static Expression WithoutNegation(Expression expression) => expression with
     {
         Operator = expression.Operator switch
         {
@@ -130,10 +130,8 @@ public sealed class Affinity
         },
     };
 
-    /// <summary>
-    /// The place is behind the last <c>@</c> that has a space before it: values may hold the sign itself.
-    /// </summary>
-    private static (Expression Expression, NodeAttribute? Topology) TakeApart(string text)
+    /// <summary>The topology key follows the last <c>@</c>, if a space precedes it: values may contain one.</summary>
+    private static (Expression Expression, NodeAttribute? Topology) Split(string text)
     {
         var at = text.LastIndexOf(TopologySign);
         if (at <= 0 || !char.IsWhiteSpace(text[at - 1]))

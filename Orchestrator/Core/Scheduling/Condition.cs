@@ -1,14 +1,14 @@
 namespace Orchestrator.Core.Scheduling;
 
-/// <summary>What an expression asks of the values that something has for its key.</summary>
+/// <summary>Evaluates an expression against the values that an object has for its key.</summary>
 internal sealed class Condition
 {
     private readonly ExpressionOperator _operator;
     private readonly ImmutableArray<ValuePattern> _patterns;
     private readonly VersionNumber _bound;
 
-    /// <param name="pattern">makes one of a value</param>
-    /// <exception cref="ExpressionException">a value that cannot be compared with</exception>
+    /// <param name="pattern">creates the pattern for a value</param>
+    /// <exception cref="ExpressionException">a value is not valid for the operator</exception>
     public Condition(Expression expression, Func<ExpressionValue, ValuePattern> pattern)
     {
         _operator = expression.Operator;
@@ -19,7 +19,7 @@ internal sealed class Condition
                 "expected a number or a version, as in kernelversion>=6.1");
     }
 
-    /// <param name="values">none: what the key names is missing, which only the negative operators like</param>
+    /// <param name="values">empty if the key is missing, which satisfies only the negative operators</param>
     public bool Holds(ReadOnlySpan<string> values)
     {
         switch (_operator)

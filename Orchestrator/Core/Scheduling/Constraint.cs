@@ -22,12 +22,12 @@ public sealed class Constraint
     /// <summary>As the user wrote it.</summary>
     public string Text => _expression.Text;
 
-    /// <summary>A wish: dropped when no node meets it.</summary>
+    /// <summary>A soft constraint is ignored when no node satisfies it.</summary>
     public bool IsSoft => _expression.IsSoft;
 
     internal Expression Expression => _expression;
 
-    /// <summary>Null when the node does not have what is asked about.</summary>
+    /// <summary>Null when the node does not have the attribute.</summary>
     public string? ValueOn(Node node) =>
         Expression.Key == "node" ? _attribute.Alias(node) : _attribute.ValueOf(node);
 
@@ -39,7 +39,7 @@ public sealed class Constraint
         return alias is null ? _condition.Holds([value]) : _condition.Holds([value, alias]);
     }
 
-    /// <param name="error">where it is wrong, and why</param>
+    /// <param name="error">the position and cause of the error</param>
     public static bool TryParse(
         string text, [NotNullWhen(true)] out Constraint? constraint, [NotNullWhen(false)] out string? error)
     {
@@ -57,9 +57,7 @@ public sealed class Constraint
         }
     }
 
-    /// <summary>
-    /// Equal for two texts that ask the same of nodes, however written; of one that is no constraint the text.
-    /// </summary>
+    /// <summary>The canonical form, for comparison. Invalid text is only trimmed.</summary>
     public static string MeaningOf(string text) => TryParse(text, out var constraint, out _)
         ? constraint._expression.Meaning(
             NodeAttribute.MeaningOf(constraint._expression.Key), constraint._attribute.MeaningOfValue)

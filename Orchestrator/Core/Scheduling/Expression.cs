@@ -27,17 +27,17 @@ public enum ExpressionOperator
     Absent,
 }
 
-/// <summary>One condition as it was written, <c>key OP value</c>, taken apart.</summary>
+/// <summary>A parsed condition, <c>key OP value</c>.</summary>
 /// <param name="Values">one or more; none for <see cref="ExpressionOperator.Exists"/> and its opposite</param>
-/// <param name="IsSoft">a wish: dropped when nothing meets it</param>
+/// <param name="IsSoft">ignored when nothing satisfies it</param>
 /// <param name="KeyPosition">in the text, from 1</param>
 public sealed record Expression(
     string Text, string Key, int KeyPosition, ExpressionOperator Operator, ImmutableArray<ExpressionValue> Values,
     bool IsSoft)
 {
-    /// <summary>The same text for all ways to write it.</summary>
-    /// <param name="key">what the key stands for</param>
-    /// <param name="meaningOf">the same for all ways to write a value</param>
+    /// <summary>The canonical form.</summary>
+    /// <param name="key">the canonical key</param>
+    /// <param name="meaningOf">canonicalizes a value</param>
     internal string Meaning(string key, Func<string, string> meaningOf) => string.Join('\n',
         [$"{key} {Operator} {IsSoft}", .. Values.Select(value => meaningOf(value.Text)).Order(StringComparer.Ordinal)]);
 }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Scheduling;
 
 /// <summary>
-/// Takes an expression apart: <c>key == value</c>, <c>!=</c>, their soft forms <c>==~</c> and <c>!=~</c>, <c>&gt;</c>,
+/// Parses an expression: <c>key == value</c>, <c>!=</c>, their soft forms <c>==~</c> and <c>!=~</c>, <c>&gt;</c>,
 /// <c>&gt;=</c>, <c>&lt;</c>, <c>&lt;=</c>, <c>in (a, b)</c>, <c>notin (a, b)</c>, <c>exists</c>, <c>!exists</c>.
 /// </summary>
 internal sealed class ExpressionParser(string text)
@@ -11,7 +11,7 @@ internal sealed class ExpressionParser(string text)
     private const string KeyEnds = "=!<>~(),";
     private const string Operators = "==, !=, ==~, !=~, >, >=, <, <=, in (…), notin (…), exists, !exists";
 
-    /// <summary>Longer ones before those that they begin with.</summary>
+    /// <summary>Each operator precedes its own prefixes, so the longest match wins.</summary>
     private static readonly (string Sign, ExpressionOperator Operator)[] Signs =
     [
         ("==", ExpressionOperator.AnyOf), ("!=", ExpressionOperator.NoneOf), (">=", ExpressionOperator.AtLeast),
@@ -28,7 +28,6 @@ internal sealed class ExpressionParser(string text)
 
     private bool IsAtEnd => _at == text.Length;
 
-    /// <summary>Whether the text can stand before an operator.</summary>
     public static bool IsKey(string text) => text.Length > 0 && !text.Any(EndsKey);
 
     /// <exception cref="ExpressionException"/>
@@ -48,7 +47,7 @@ internal sealed class ExpressionParser(string text)
         SkipSpace();
         return IsAtEnd
             ? new Expression(text, key, keyPosition, operation, values, isSoft)
-            : throw Wrong("unexpected text after the expression");
+            : throw SyntaxError("unexpected text after the expression");
     }
 
     private string ReadKey()
@@ -56,7 +55,7 @@ internal sealed class ExpressionParser(string text)
         var begin = _at;
         while (!IsAtEnd && !EndsKey(text[_at]))
             _at++;
-        return _at > begin ? text[begin.._at] : throw Wrong("expected a key, as in node.labels.zone==a");
+        return _at > begin ? text[begin.._at] : throw SyntaxError("expected a key, as in node.labels.zone==a");
     }
 
     private static bool EndsKey(char character) => char.IsWhiteSpace(character) || KeyEnds.Contains(character);
@@ -76,18 +75,18 @@ internal sealed class ExpressionParser(string text)
                 return (operation, true);
             }
         }
-        throw Wrong($"expected an operator: {Operators}{(Follows("=") ? "; use == for equality" : "")}");
+        throw SyntaxError($"expected an operator: {Operators}{(Follows("=") ? "; use == for equality" : "")}");
     }
 
     private ExpressionValue ReadValue(bool isSoft)
     {
         var value = text[_at..].TrimEnd();
         if (value.Length == 0)
-            throw Wrong("no value after the operator");
+            throw SyntaxError("no value after the operator");
         if (value[0] != '/' && value.IndexOf('=') is >= 0 and var at)
-            throw Wrong("more than one operator", _at + at);
+            throw SyntaxError("more than one operator", _at + at);
         if (isSoft && value[0] == '~')
-            throw Wrong("more than one ~");
+            throw SyntaxError("more than one ~");
         var position = _at + 1;
         _at = text.Length;
         return new ExpressionValue(value, position);
@@ -96,19 +95,19 @@ internal sealed class ExpressionParser(string text)
     private ImmutableArray<ExpressionValue> ReadList()
     {
         if (!TrySkip("("))
-            throw Wrong("expected a list, as in zone in (a, b)");
+            throw SyntaxError("expected a list, as in zone in (a, b)");
         var values = ImmutableArray.CreateBuilder<ExpressionValue>();
         do
         {
             if (values.Count == MaxValues)
-                throw Wrong($"a list can have at most {MaxValues} values");
+                throw SyntaxError($"a list can have at most {MaxValues} values");
             values.Add(ReadItem());
         }
         while (TrySkip(","));
-        return TrySkip(")") ? values.ToImmutable() : throw Wrong("unterminated list: expected )");
+        return TrySkip(")") ? values.ToImmutable() : throw SyntaxError("unterminated list: expected )");
     }
 
-    /// <summary>A regular expression ends where it can: at a slash in front of what ends an item.</summary>
+    /// <summary>A regular expression ends at the first slash that is followed by an item delimiter.</summary>
     private ExpressionValue ReadItem()
     {
         SkipSpace();
@@ -119,7 +118,7 @@ internal sealed class ExpressionParser(string text)
         var value = text[begin.._at].TrimEnd();
         return value.Length > 0
             ? new ExpressionValue(value, begin + 1)
-            : throw Wrong("a list cannot contain empty values", begin);
+            : throw SyntaxError("a list cannot contain empty values", begin);
     }
 
     private bool EndsWithSlash(int begin) => text.AsSpan(begin.._at).TrimEnd() is [_, .., '/'];
@@ -148,7 +147,7 @@ internal sealed class ExpressionParser(string text)
             _at++;
     }
 
-    private ExpressionException Wrong(string why) => Wrong(why, _at);
+    private ExpressionException SyntaxError(string why) => SyntaxError(why, _at);
 
-    private ExpressionException Wrong(string why, int at) => new(text, at + 1, why);
+    private ExpressionException SyntaxError(string why, int at) => new(text, at + 1, why);
 }

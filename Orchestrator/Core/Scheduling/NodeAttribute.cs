@@ -3,10 +3,10 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Scheduling;
 
-/// <summary>What the key of a constraint stands for.</summary>
+/// <summary>The node attribute that a constraint key refers to.</summary>
 /// <remarks>
-/// Keys with a prefix are Swarm mode's: its values are compared without case. Bare keys are classic Swarm's, with case:
-/// <c>node</c>, the four that it derives from the engine, and any other for an engine label of that name.
+/// Prefixed keys come from Swarm mode and have case-insensitive values. Bare keys come from classic Swarm and are
+/// case-sensitive: <c>node</c>, the four keys derived from the engine, and otherwise the engine label of that name.
 /// </remarks>
 internal sealed class NodeAttribute
 {
@@ -29,35 +29,35 @@ internal sealed class NodeAttribute
     /// <summary>Null when the node does not have it.</summary>
     public Func<Node, string?> ValueOf { get; }
 
-    /// <summary>Another value that it goes by, if any.</summary>
+    /// <summary>An alternative value that also matches, if any.</summary>
     public Func<Node, string?> Alias { get; private init; } = static _ => null;
 
-    /// <summary>Of a plain value that is asked for: two words for one thing become one, the alias.</summary>
+    /// <summary>Maps synonyms of a literal value in an expression to one form, the alias.</summary>
     public Func<string, string> Normalize { get; private init; } = static value => value;
 
-    /// <summary>Null when no node has such a thing. Keys ignore case, but the names of labels do not.</summary>
+    /// <summary>Null for an unknown key. Keys are case-insensitive, but label names are not.</summary>
     public static NodeAttribute? Find(string key) => FindUnnamed(key) is { } attribute ? attribute.As(key) : null;
 
-    /// <summary>One of Swarm mode's keys: a slip in it is no engine label that nobody has.</summary>
+    /// <summary>Finds only Swarm mode keys, so a typo is not mistaken for an engine label.</summary>
     public static NodeAttribute? FindPrefixed(string key) => IsPrefixed(key) ? Find(key) : null;
 
-    /// <summary>A slip in one of ours is not taken for an engine label that nobody has.</summary>
+    /// <summary>A misspelled key with one of these prefixes is not treated as an engine label.</summary>
     public static bool IsPrefixed(string key) =>
         key.StartsWith("node.", StringComparison.OrdinalIgnoreCase)
         || key.StartsWith("engine.", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The same for all ways to write the key.</summary>
+    /// <summary>The canonical form of a key.</summary>
     public static string MeaningOf(string key)
     {
         if (!IsPrefixed(key))
             return key;
         foreach (var prefix in new[] { NodeLabels, EngineLabels })
-            if (NameBehind(prefix, key) is { } name)
+            if (NameAfter(prefix, key) is { } name)
                 return prefix + name;
         return key.ToLowerInvariant();
     }
 
-    /// <summary>The same for all ways to write a value that is asked for.</summary>
+    /// <summary>The canonical form of a value in an expression.</summary>
     public string MeaningOfValue(string value)
     {
         if (IsAddress && ValuePattern.IsPlain(value))
@@ -78,8 +78,8 @@ internal sealed class NodeAttribute
             Normalize = Platforms.Normalize,
             Alias = static node => Platforms.Normalize(node.Description.Platform.Architecture),
         },
-        _ when NameBehind(NodeLabels, key) is { } name => new(node => node.Spec.Labels.GetValueOrDefault(name)),
-        _ when NameBehind(EngineLabels, key) is { } name => EngineLabel(name, ignoresCase: true),
+        _ when NameAfter(NodeLabels, key) is { } name => new(node => node.Spec.Labels.GetValueOrDefault(name)),
+        _ when NameAfter(EngineLabels, key) is { } name => EngineLabel(name, ignoresCase: true),
         _ when IsPrefixed(key) => null,
         _ => key switch
         {
@@ -100,7 +100,7 @@ internal sealed class NodeAttribute
     private static NodeAttribute EngineLabel(string name, bool ignoresCase) =>
         new(node => node.Description.EngineLabels.GetValueOrDefault(name)) { IgnoresCase = ignoresCase };
 
-    private static string? NameBehind(string prefix, string key) =>
+    private static string? NameAfter(string prefix, string key) =>
         key.Length > prefix.Length && key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
             ? key[prefix.Length..]
             : null;

@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Scheduling;
 
-/// <summary>Two vocabularies for one thing: uname's and Go's names of machines.</summary>
+/// <summary>Matches platforms, treating the uname and Go names of an architecture as equal.</summary>
 internal static class Platforms
 {
     public static string Normalize(string architecture) => architecture.ToLowerInvariant() switch
@@ -22,7 +22,7 @@ internal static class Platforms
         return wanted.IsEmpty;
     }
 
-    /// <summary>An empty part of what is wanted matches everything.</summary>
+    /// <summary>An empty field in the required platform matches everything.</summary>
     private static bool Match(Platform wanted, Platform actual) =>
         (wanted.Os.Length == 0 || wanted.Os.Equals(actual.Os, StringComparison.OrdinalIgnoreCase))
         && (wanted.Architecture.Length == 0 || Normalize(wanted.Architecture) == Normalize(actual.Architecture));

@@ -4,13 +4,13 @@ using System.Text.RegularExpressions;
 namespace Orchestrator.Core.Scheduling;
 
 /// <summary>
-/// What a value must be like: the same, a glob (<c>*</c>), a <c>/regular expression/</c>, or in a network.
+/// Matches a value: exactly, by glob (<c>*</c>), by <c>/regular expression/</c>, or by IP network.
 /// </summary>
 internal abstract class ValuePattern
 {
     /// <summary>
-    /// For one value; the engine takes time linear in it. Far above what any needs: on a busy host a match that was cut
-    /// off would decide where a task goes.
+    /// The timeout per value; matching takes linear time. It is generous because a timeout on a busy host would
+    /// change a placement decision.
     /// </summary>
     private static readonly TimeSpan RegexLimit = TimeSpan.FromSeconds(1);
 
@@ -19,9 +19,8 @@ internal abstract class ValuePattern
     /// <summary>Neither a glob nor a regular expression.</summary>
     public static bool IsPlain(string text) => !IsRegex(text) && !text.Contains('*');
 
-    /// <param name="expression">that the value is one of, for errors</param>
-    /// <exception cref="ExpressionException">a regular expression that is none, or that takes more than linear
-    /// time</exception>
+    /// <param name="expression">the containing expression, for error messages</param>
+    /// <exception cref="ExpressionException">the regular expression is invalid or not linear-time</exception>
     public static ValuePattern Parse(Expression expression, ExpressionValue value, bool ignoresCase)
     {
         var comparison = ignoresCase ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal;
@@ -68,7 +67,7 @@ internal abstract class ValuePattern
         public override bool Matches(string value) => value.Equals(text, comparison);
     }
 
-    /// <summary>Anchored at both ends; each part is taken where it comes first.</summary>
+    /// <summary>Anchored at both ends; each part matches at its first occurrence.</summary>
     /// <param name="parts">two or more, between the stars</param>
     private sealed class Glob(string[] parts, StringComparison comparison) : ValuePattern
     {

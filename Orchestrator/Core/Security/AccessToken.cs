@@ -4,9 +4,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>
-/// Lets in whoever has it: <c>(id).(secret)</c>. It is shown once; what is kept of it is the id and a digest.
-/// </summary>
+/// <summary>A bearer token, <c>(id).(secret)</c>. It is shown once; only the id and a digest are stored.</summary>
 public sealed class AccessToken
 {
     private readonly string _secret;
@@ -17,7 +15,7 @@ public sealed class AccessToken
 
     public static AccessToken Create(IdSource ids) => new(ids.Next(), ids.Next());
 
-    /// <returns>null when it cannot be one</returns>
+    /// <returns>null if the text is malformed</returns>
     public static AccessToken? TryParse(string text) =>
         text.Split('.') is [var id, var secret] && Base36.IsText(id, IdSource.Length)
             && Base36.IsText(secret, IdSource.Length)
@@ -27,12 +25,12 @@ public sealed class AccessToken
     /// <summary>The whole token. A secret.</summary>
     public string Reveal() => $"{Id}.{_secret}";
 
-    /// <summary>Without the secret, so that a log cannot get it by accident.</summary>
+    /// <summary>Omits the secret, so that it is never logged by accident.</summary>
     public override string ToString() => $"{Id}.…";
 
-    /// <summary>The secret has 129 random bits: nobody finds it by trying.</summary>
+    /// <summary>The secret has 129 random bits, so the digest cannot be brute-forced.</summary>
     public byte[] Digest() => SHA256.HashData(Encoding.ASCII.GetBytes(_secret));
 
-    /// <summary>Whether that digest is of this secret; how long it takes tells nothing.</summary>
+    /// <summary>Compares the secret's digest with a stored one in constant time.</summary>
     public bool Fits(ReadOnlyMemory<byte> digest) => CryptographicOperations.FixedTimeEquals(Digest(), digest.Span);
 }

@@ -3,10 +3,10 @@ using System.Security.Cryptography;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>AES-256-GCM for what lies on the disk, under a key derived for one file alone.</summary>
+/// <summary>AES-256-GCM for data at rest, with a key derived per file.</summary>
 /// <remarks>
 /// The file's key is HKDF-SHA256 of a long-lived key with the file's random salt of 192 bits, so nonces need to be
-/// unique within one file only. The caller sees to that.
+/// unique within one file only. The caller must ensure that.
 /// </remarks>
 internal sealed class AtRestCipher : IDisposable
 {
@@ -17,7 +17,7 @@ internal sealed class AtRestCipher : IDisposable
 
     private readonly AesGcm _aes;
 
-    /// <param name="purpose">what the file is: another purpose gives another key</param>
+    /// <param name="purpose">the kind of file; each purpose derives a different key</param>
     public AtRestCipher(ReadOnlySpan<byte> key, ReadOnlySpan<byte> salt, ReadOnlySpan<byte> purpose)
     {
         Span<byte> derived = stackalloc byte[KeySize];
@@ -26,7 +26,7 @@ internal sealed class AtRestCipher : IDisposable
         CryptographicOperations.ZeroMemory(derived);
     }
 
-    /// <summary>A number that tells keys apart and says nothing about them; never 0.</summary>
+    /// <summary>Identifies a key without revealing it; never 0.</summary>
     public static ulong Fingerprint(ReadOnlySpan<byte> key)
     {
         Span<byte> derived = stackalloc byte[sizeof(ulong)];
@@ -35,14 +35,14 @@ internal sealed class AtRestCipher : IDisposable
     }
 
     /// <param name="nonce">never used before with this file</param>
-    /// <param name="target">gets ciphertext and tag: as long as the plain bytes and <see cref="TagSize"/></param>
-    /// <param name="associated">not stored here, but to be the same when it is opened</param>
+    /// <param name="target">receives ciphertext and tag: the plaintext length plus <see cref="TagSize"/></param>
+    /// <param name="associated">authenticated but not stored; must match on decryption</param>
     public void Seal(
         ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> plain, Span<byte> target, ReadOnlySpan<byte> associated) =>
         _aes.Encrypt(nonce, plain, target[..plain.Length], target.Slice(plain.Length, TagSize), associated);
 
-    /// <summary>False when the bytes, the nonce or what is associated are not what was sealed.</summary>
-    /// <param name="plain">as long as the sealed bytes without <see cref="TagSize"/></param>
+    /// <summary>Decrypts; false if authentication fails.</summary>
+    /// <param name="plain">the input length minus <see cref="TagSize"/></param>
     public bool TryOpen(
         ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> ciphertextAndTag, Span<byte> plain, ReadOnlySpan<byte> associated)
     {

@@ -8,10 +8,10 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>The cluster's own root: signs the certificate of every node. Its key is a secret of the managers.</summary>
+/// <summary>The cluster's root CA, which signs all node certificates. Only managers have its key.</summary>
 public sealed class CertificateAuthority : IDisposable
 {
-    /// <summary>Certificates are valid from this long before they are made, for clocks that are behind.</summary>
+    /// <summary>Certificates are backdated by this much to tolerate clock skew.</summary>
     public static readonly TimeSpan Backdating = TimeSpan.FromHours(1);
 
     public static readonly TimeSpan MinLifetime = TimeSpan.FromHours(1);
@@ -51,7 +51,7 @@ public sealed class CertificateAuthority : IDisposable
         try
         {
             var key = PemText.ReadKey(keyPem, "the CA's key");
-            if (!PemText.Belong(certificate, key))
+            if (!PemText.MatchesKey(certificate, key))
                 throw new InvalidDataException("the CA's key does not belong to the CA's certificate");
             return new CertificateAuthority(certificate, key);
         }
@@ -81,8 +81,8 @@ public sealed class CertificateAuthority : IDisposable
         throw new InvalidDataException("the CA certificate is not a self-signed certificate of a CA");
     }
 
-    /// <summary>Makes the certificate of a node: only the public key is taken from its request.</summary>
-    /// <param name="lifetime">from <paramref name="now"/> on; never beyond the CA's own end</param>
+    /// <summary>Issues a node certificate. Only the public key is taken from the signing request.</summary>
+    /// <param name="lifetime">from <paramref name="now"/>; capped at the CA's expiry</param>
     /// <returns>PEM</returns>
     /// <exception cref="InvalidDataException">the request is malformed or its key is of another kind</exception>
     /// <exception cref="PeerException">this host's clock is outside of the CA's validity</exception>

@@ -4,7 +4,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>Decides whether a certificate shown by a peer is good, given the trusted CA and the time.</summary>
+/// <summary>Validates a peer's certificate against the trusted CA and the current time.</summary>
 internal static class CertificateCheck
 {
     public const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
@@ -12,7 +12,7 @@ internal static class CertificateCheck
 
     private const string SetClocks = "synchronize both clocks, for example with chrony or systemd-timesyncd";
 
-    /// <summary>What is wrong with a manager's certificate; null when nothing is.</summary>
+    /// <summary>Validates a manager's certificate; null if valid.</summary>
     /// <param name="cluster">null when the caller does not know its cluster's id yet</param>
     public static PeerException? OfManager(
         X509Certificate2 shown, X509Certificate2 ca, ClusterId? cluster, DateTimeOffset now)
@@ -26,12 +26,12 @@ internal static class CertificateCheck
                 PeerProblem.WrongRole, $"the host at this address is a worker ({shown.Subject}), not a manager");
     }
 
-    /// <summary>What is wrong with a node's certificate; null when nothing is.</summary>
+    /// <summary>Validates a node's client certificate; null if valid.</summary>
     public static PeerException? OfClient(
         X509Certificate2 shown, X509Certificate2 ca, ClusterId cluster, DateTimeOffset now) =>
         OfNode(shown, ca, cluster, ClientAuthentication) ?? Clock(shown, ca, now, "the node");
 
-    /// <summary>The part that does not depend on the time.</summary>
+    /// <summary>Runs the checks that do not depend on the time.</summary>
     public static PeerException? OfNode(
         X509Certificate2 shown, X509Certificate2 ca, ClusterId? cluster, string purpose)
     {
@@ -61,7 +61,7 @@ internal static class CertificateCheck
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
-            // Times are compared with the injected clock, to say what is wrong with them.
+            // Validity is checked separately against the injected clock, for a specific error message.
             VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid,
         };
         policy.CustomTrustStore.Add(ca);

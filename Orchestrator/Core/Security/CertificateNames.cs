@@ -31,7 +31,7 @@ public static class CertificateNames
         return subject.Build();
     }
 
-    /// <summary>What the subject says; null unless it is one CN, one OU and one O of the expected shape.</summary>
+    /// <summary>Null unless the subject has exactly one well-formed CN, OU and O.</summary>
     public static PeerIdentity? Parse(X500DistinguishedName subject)
     {
         var parts = new SortedDictionary<string, string>(StringComparer.Ordinal);

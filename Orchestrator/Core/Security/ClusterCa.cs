@@ -5,12 +5,12 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>How a host that has only a join token comes to know its cluster.</summary>
+/// <summary>Bootstraps trust in the cluster's CA from a join token.</summary>
 public static class ClusterCa
 {
     /// <summary>
-    /// Reads the CA certificate from a manager that nobody has verified yet, and compares it with the token's digest.
-    /// Nothing of the token is sent. What comes next needs a new connection, verified against the result.
+    /// Fetches the CA certificate from an unverified manager and compares it with the token's digest. The token is
+    /// not sent. Later requests need a new connection that is verified against this CA.
     /// </summary>
     /// <param name="manager"><c>https://ip:port</c></param>
     /// <exception cref="PeerException">unreachable, not a manager, or not the token's cluster</exception>

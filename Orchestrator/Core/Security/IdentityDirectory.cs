@@ -23,7 +23,7 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
     private readonly string _previous = Path.Combine(dataDirectory, "certificates.old");
 
     /// <summary>The stored identity, or null when this host is not a node of a cluster.</summary>
-    /// <exception cref="InvalidDataException">something is stored, but it is not whole</exception>
+    /// <exception cref="InvalidDataException">the stored identity is incomplete or damaged</exception>
     public NodeIdentity? Load()
     {
         FinishInterruptedSave();
@@ -41,7 +41,7 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
         }
     }
 
-    /// <summary>Stores the identity in place of the one before it. Durable when it returns.</summary>
+    /// <summary>Replaces the stored identity. Durable on return.</summary>
     public void Save(NodeIdentity identity) =>
         _seal.Write(Encoding.ASCII.GetBytes(identity.KeyPem), key => Save(identity, key));
 
@@ -59,7 +59,7 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
         Discard(_previous);
     }
 
-    /// <summary>Forgets the identity: the node has left its cluster.</summary>
+    /// <summary>Deletes the identity after the node has left its cluster.</summary>
     public void Delete()
     {
         foreach (var directory in new[] { _next, _previous, _current })

@@ -8,8 +8,8 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Core.Security;
 
 /// <summary>
-/// What a host needs to join: <c>SWMTKN-1-(digest of the CA)-(secret)</c>. The digest lets the host know the cluster
-/// before it says the secret; the secret lets the cluster know the host, and stands for the role it gets.
+/// A join token: <c>SWMTKN-1-(digest of the CA)-(secret)</c>. The host verifies the cluster by the digest before it
+/// sends the secret. The secret authenticates the host and determines its role.
 /// </summary>
 public sealed class JoinToken
 {
@@ -30,7 +30,7 @@ public sealed class JoinToken
     /// <summary>The whole token. A secret.</summary>
     public string Reveal() => $"{Prefix}{_digest}-{_secret}";
 
-    /// <summary>Without the secret, so that a log cannot get it by accident.</summary>
+    /// <summary>Omits the secret, so that it is never logged by accident.</summary>
     public override string ToString() => $"{Prefix}{_digest}-…";
 
     public static JoinToken Create(X509Certificate2 ca, IdSource ids) => new(DigestOf(ca), ids.Next());
@@ -49,7 +49,7 @@ public sealed class JoinToken
     /// <summary>Whether the token was made for the cluster with this CA.</summary>
     public bool IsFor(X509Certificate2 ca) => _digest == DigestOf(ca);
 
-    /// <summary>The role it gives, compared in constant time; null when it is no token of the cluster.</summary>
+    /// <summary>The role that the token grants; null if it is not this cluster's. Compares in constant time.</summary>
     public NodeRole? RoleIn(Cluster cluster)
     {
         var worker = Equal(cluster.WorkerToken);

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Security;
 
-/// <summary>The node's identity as of now: a renewal replaces it, and new connections use it at once.</summary>
+/// <summary>The node's current identity. A renewal replaces it, and new connections use it immediately.</summary>
 public sealed class LiveIdentity(NodeIdentity first)
 {
     private NodeIdentity _current = first;
@@ -11,7 +11,7 @@ public sealed class LiveIdentity(NodeIdentity first)
 
     public NodeIdentity Current => Volatile.Read(ref _current);
 
-    /// <remarks>The one before is left to the collector: handshakes may still be using it.</remarks>
+    /// <remarks>The previous identity is not disposed: handshakes may still be using it.</remarks>
     public void Replace(NodeIdentity next)
     {
         Volatile.Write(ref _current, next);

@@ -5,7 +5,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>What makes a host a node: its certificate with the key, and the CAs it trusts. Immutable.</summary>
+/// <summary>A node's certificate, private key and trusted CAs. Immutable.</summary>
 public sealed class NodeIdentity : IDisposable
 {
     private NodeIdentity(PeerIdentity peer, X509Certificate2 certificate, ImmutableArray<X509Certificate2> roots)
@@ -63,9 +63,9 @@ public sealed class NodeIdentity : IDisposable
         }
     }
 
-    /// <summary>Puts an identity together from its parts, which must fit each other. The time is not checked.</summary>
+    /// <summary>Builds an identity from a matching certificate, key and CA. Expiry is not checked.</summary>
     /// <param name="caPem">one or more concatenated CA certificates, one of which is the issuer</param>
-    /// <exception cref="InvalidDataException">a part is malformed, or does not fit the others</exception>
+    /// <exception cref="InvalidDataException">a part is malformed, or does not match the others</exception>
     public static NodeIdentity FromPem(string certificatePem, string keyPem, string caPem)
     {
         using var key = PemText.ReadKey(keyPem, "the node's key");
@@ -73,7 +73,7 @@ public sealed class NodeIdentity : IDisposable
     }
 
     /// <summary>An identity with the same key.</summary>
-    /// <exception cref="InvalidDataException">a part is malformed, or does not fit the others</exception>
+    /// <exception cref="InvalidDataException">a part is malformed, or does not match the others</exception>
     public NodeIdentity With(string certificatePem, IEnumerable<string> roots) =>
         FromPem(certificatePem, KeyPem, string.Join('\n', roots.Distinct(StringComparer.Ordinal)));
 
@@ -83,18 +83,18 @@ public sealed class NodeIdentity : IDisposable
 
     internal static NodeIdentity Of(string certificatePem, ECDsa key, string caPem)
     {
-        using var shown = PemText.ReadCertificate(certificatePem, "the node's certificate");
+        using var leaf = PemText.ReadCertificate(certificatePem, "the node's certificate");
         var roots = new List<X509Certificate2>();
         try
         {
             roots.AddRange(PemText.Blocks(caPem).Select(CertificateAuthority.ReadCertificate));
-            var ca = CertificateCheck.IssuerAmong(shown, [.. roots]);
-            if (CertificateCheck.OfNode(shown, ca, null, CertificateCheck.ClientAuthentication) is { } problem)
+            var ca = CertificateCheck.IssuerAmong(leaf, [.. roots]);
+            if (CertificateCheck.OfNode(leaf, ca, null, CertificateCheck.ClientAuthentication) is { } problem)
                 throw new InvalidDataException($"the node's certificate is not valid: {problem.Message}", problem);
-            if (!PemText.Belong(shown, key))
+            if (!PemText.MatchesKey(leaf, key))
                 throw new InvalidDataException("the node's key does not belong to the node's certificate");
             return new NodeIdentity(
-                PeerIdentity.Of(shown)!, shown.CopyWithPrivateKey(key),
+                PeerIdentity.Of(leaf)!, leaf.CopyWithPrivateKey(key),
                 [ca, .. roots.Where(root => !ReferenceEquals(root, ca))]);
         }
         catch (InvalidDataException)

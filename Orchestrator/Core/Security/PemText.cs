@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>Reads PEM that came from outside: from disk, from a peer, from the store.</summary>
+/// <summary>Parses untrusted PEM text from disk, a peer or the store.</summary>
 internal static class PemText
 {
     /// <summary>Characters; a certificate or request of ours has less than 2,000.</summary>
@@ -12,7 +12,7 @@ internal static class PemText
 
     private const string P256 = "1.2.840.10045.3.1.7";
 
-    /// <param name="what">names the thing in the message</param>
+    /// <param name="what">describes the input in error messages</param>
     /// <exception cref="InvalidDataException">not a certificate</exception>
     public static X509Certificate2 ReadCertificate(string pem, string what) =>
         Read(pem, what, text => X509Certificate2.CreateFromPem(text));
@@ -32,7 +32,7 @@ internal static class PemText
         throw new InvalidDataException($"{what} is not an ECDSA key on P-256");
     }
 
-    /// <summary>The public key of a certificate request whose own signature is right.</summary>
+    /// <summary>Verifies the signature of a certificate signing request and returns its public key.</summary>
     /// <exception cref="InvalidDataException">not a request, or its key is not on P-256</exception>
     public static PublicKey ReadRequestKey(string pem)
     {
@@ -57,8 +57,8 @@ internal static class PemText
         return blocks.Count == 0 ? [pem] : blocks.ToImmutable();
     }
 
-    /// <summary>Whether the certificate was made for this key.</summary>
-    public static bool Belong(X509Certificate2 certificate, ECDsa key) =>
+    /// <summary>Whether the certificate was issued for this key.</summary>
+    public static bool MatchesKey(X509Certificate2 certificate, ECDsa key) =>
         certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
 
     private static T Read<T>(string pem, string what, Func<string, T> read)

@@ -6,27 +6,27 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Core.Security;
 
 /// <summary>
-/// Signs what is sent to others, as https://www.standardwebhooks.com has it, so that its libraries can check it. A
+/// Signs webhook deliveries according to https://www.standardwebhooks.com, so that its libraries can verify them. A
 /// secret is written as <c>whsec_</c> and the key in base64.
 /// </summary>
 public static class SigningSecret
 {
     private const string Prefix = "whsec_";
-    private const int NewKey = 32;
-    private const int ShortestKey = 24;
-    private const int LongestKey = 64;
+    private const int NewKeyBytes = 32;
+    private const int MinKeyBytes = 24;
+    private const int MaxKeyBytes = 64;
 
     public static string New(IdSource ids)
     {
-        Span<byte> key = stackalloc byte[NewKey];
+        Span<byte> key = stackalloc byte[NewKeyBytes];
         ids.Fill(key);
         return Prefix + Convert.ToBase64String(key);
     }
 
-    public static bool IsOne(string text) => KeyOf(text) is { Length: >= ShortestKey and <= LongestKey };
+    public static bool IsOne(string text) => KeyOf(text) is { Length: >= MinKeyBytes and <= MaxKeyBytes };
 
-    /// <param name="id">of what is sent, the same each time that it is tried</param>
-    /// <param name="at">of this try: a receiver takes nothing old, so that nobody can send it again</param>
+    /// <param name="id">the message id, unchanged across retries</param>
+    /// <param name="at">the time of this attempt; receivers reject old timestamps to prevent replay</param>
     /// <returns>the header <c>webhook-signature</c></returns>
     public static string Sign(string secret, string id, DateTimeOffset at, ReadOnlySpan<byte> body)
     {

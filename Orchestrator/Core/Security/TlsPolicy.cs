@@ -7,16 +7,16 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Core.Security;
 
 /// <summary>
-/// The only way hosts talk to each other: TLS 1.3, both sides with a certificate of the cluster's CA, HTTP/2.
-/// The options are made for each connection, so a renewed certificate counts from the next connection on.
+/// All connections between hosts use HTTP/2 over mutual TLS 1.3, with certificates from the cluster's CA.
+/// Options are created per connection, so a renewed certificate applies from the next connection.
 /// </summary>
 public static class TlsPolicy
 {
     /// <summary>
-    /// For the cluster port. A client without certificate passes the handshake, because it may want to join:
-    /// whoever serves it must ask <see cref="PeerIdentity.Of"/>. A client with a wrong certificate does not pass.
+    /// For the cluster port. A client without a certificate passes the handshake, because it may be joining, so
+    /// handlers must check <see cref="PeerIdentity.Of"/>. A client with an invalid certificate is rejected.
     /// </summary>
-    /// <param name="refused">told why a client was refused</param>
+    /// <param name="refused">receives the reason when a client is rejected</param>
     public static SslServerAuthenticationOptions ForServer(
         NodeIdentity identity, TimeProvider clock, Action<PeerException> refused)
     {
@@ -27,11 +27,11 @@ public static class TlsPolicy
             EnabledSslProtocols = SslProtocols.Tls13,
             ApplicationProtocols = [SslApplicationProtocol.Http2],
             AllowRenegotiation = false,
-            AllowTlsResume = false, // a resumed session would not show its certificate again
+            AllowTlsResume = false, // a resumed session would not present its certificate again
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
             CertificateChainPolicy = CertificateCheck.PolicyFor(identity.CaCertificate),
         };
-        options.RemoteCertificateValidationCallback = (_, shown, _, _) => shown switch
+        options.RemoteCertificateValidationCallback = (_, presented, _, _) => presented switch
         {
             null => true,
             X509Certificate2 certificate => Passes(
@@ -45,7 +45,7 @@ public static class TlsPolicy
     }
 
     /// <summary>For a node that connects to a manager.</summary>
-    /// <param name="refused">told why the server was refused; the handshake itself only says that it failed</param>
+    /// <param name="refused">receives the reason when the server is rejected; the handshake error omits it</param>
     public static SslClientAuthenticationOptions ForClient(
         NodeIdentity identity, TimeProvider clock, Action<PeerException> refused)
     {
@@ -67,7 +67,7 @@ public static class TlsPolicy
     /// <summary>Trusts anyone: only for public data that the caller verifies itself.</summary>
     internal static SslClientAuthenticationOptions Unverified()
     {
-        var options = ForClient((_, shown, _, _) => shown is not null);
+        var options = ForClient((_, presented, _, _) => presented is not null);
         options.CertificateChainPolicy = new X509ChainPolicy
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
@@ -91,7 +91,7 @@ public static class TlsPolicy
     private static RemoteCertificateValidationCallback Checked(
         ImmutableArray<X509Certificate2> roots, ClusterId? cluster, TimeProvider clock,
         Action<PeerException> refused) =>
-        (_, shown, _, _) => shown is X509Certificate2 certificate && Passes(
+        (_, presented, _, _) => presented is X509Certificate2 certificate && Passes(
             CertificateCheck.OfManager(
                 certificate, CertificateCheck.IssuerAmong(certificate, roots), cluster, clock.GetUtcNow()),
             refused);

@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>From when to when a certificate counts, both included.</summary>
+/// <summary>A certificate's validity period. Both bounds are inclusive.</summary>
 public readonly record struct Validity(DateTimeOffset NotBefore, DateTimeOffset NotAfter)
 {
     public static Validity Of(X509Certificate2 certificate) =>
@@ -12,8 +12,8 @@ public readonly record struct Validity(DateTimeOffset NotBefore, DateTimeOffset 
     public bool Contains(DateTimeOffset now) => now >= NotBefore && now <= NotAfter;
 
     /// <summary>
-    /// When the certificate is renewed: somewhere between 50 % and 80 % of its time, so that nodes which joined
-    /// together do not all come back together, and a manager may be away for long.
+    /// The renewal time, between 50 % and 80 % of the validity period. The jitter spreads out nodes that joined
+    /// together, and the remaining time covers a long manager outage.
     /// </summary>
     /// <param name="chance">a random number in [0, 1), drawn once for each certificate</param>
     public DateTimeOffset RenewAt(double chance) => NotBefore + ((NotAfter - NotBefore) * (0.5 + (0.3 * chance)));

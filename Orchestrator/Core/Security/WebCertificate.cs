@@ -6,15 +6,15 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.Core.Security;
 
 /// <summary>
-/// What browsers and other programs are shown that know nothing of the cluster's own CA. Files that change are read
-/// again: certificates that renew themselves need no restart.
+/// The HTTPS certificate for browsers and other clients that do not trust the cluster's CA. Changed files are
+/// reloaded, so automatic renewal needs no restart.
 /// </summary>
 public sealed partial class WebCertificate : IDisposable
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromDays(365);
 
-    /// <summary>One of our own is replaced when it has less than this left.</summary>
-    private static readonly TimeSpan Reserve = TimeSpan.FromDays(30);
+    /// <summary>A self-signed certificate is replaced when it has less than this left.</summary>
+    private static readonly TimeSpan RenewBefore = TimeSpan.FromDays(30);
 
     private readonly string _certificatePath;
     private readonly string _keyPath;
@@ -31,9 +31,9 @@ public sealed partial class WebCertificate : IDisposable
     private WebCertificate(string certificate, string key, string? ownName, TimeProvider time, ILogger logger) =>
         (_certificatePath, _keyPath, _ownName, _time, _logger) = (certificate, key, ownName, time, logger);
 
-    /// <param name="certificate">path of a PEM file: the certificate, and those between it and a known CA</param>
+    /// <param name="certificate">path of a PEM file with the certificate and its intermediates</param>
     /// <param name="key">path of its key, PEM without a password</param>
-    /// <exception cref="InvalidDataException">they cannot be used</exception>
+    /// <exception cref="InvalidDataException">the files are not a valid certificate and key</exception>
     public static WebCertificate FromFiles(string certificate, string key, TimeProvider time, ILogger logger)
     {
         var found = new WebCertificate(certificate, key, ownName: null, time, logger);
@@ -41,12 +41,10 @@ public sealed partial class WebCertificate : IDisposable
         return found;
     }
 
-    /// <summary>
-    /// One that no program knows: its user has to compare <see cref="Fingerprint"/>. Made when first needed.
-    /// </summary>
-    /// <param name="path">where it is kept, so that it needs to be accepted once</param>
+    /// <summary>A self-signed certificate, created on first use. Users verify <see cref="Fingerprint"/>.</summary>
+    /// <param name="path">where it is stored, so that users need to accept it only once</param>
     /// <param name="seal">encrypts the file; while it is locked, a temporary certificate is served</param>
-    public static WebCertificate OfOurOwn(
+    public static WebCertificate SelfSigned(
         string path, string hostname, TimeProvider time, ILogger logger, DiskSeal? seal = null) =>
         new(path, path, hostname, time, logger) { _seal = seal ?? DiskSeal.None };
 
@@ -67,10 +65,10 @@ public sealed partial class WebCertificate : IDisposable
         {
             if (_isTemporary && !_seal.IsLocked)
                 (_leaf, _isTemporary) = (null, false);
-            if (_ownName is not null && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < Reserve))
-                MakeOwn();
+            if (_ownName is not null && (_leaf is null || _leaf.NotAfter - _time.GetUtcNow().UtcDateTime < RenewBefore))
+                EnsureSelfSigned();
             else if (!_isTemporary && ChangedAt() != _readAt)
-                ReadAgain();
+                Reload();
             return _options;
         }
     }
@@ -80,8 +78,8 @@ public sealed partial class WebCertificate : IDisposable
     private (DateTime, DateTime) ChangedAt() =>
         (File.GetLastWriteTimeUtc(_certificatePath), File.GetLastWriteTimeUtc(_keyPath));
 
-    /// <summary>What is half written counts when it is whole.</summary>
-    private void ReadAgain()
+    /// <summary>Keeps the current certificate while the files are invalid, such as partly written.</summary>
+    private void Reload()
     {
         try
         {
@@ -124,13 +122,13 @@ public sealed partial class WebCertificate : IDisposable
         _leaf = leaf;
     }
 
-    private void MakeOwn()
+    private void EnsureSelfSigned()
     {
         _isTemporary = _seal.IsLocked;
         if (_leaf is null && !_isTemporary && File.Exists(_certificatePath))
         {
-            ReadAgain();
-            if (_leaf is not null && _leaf.NotAfter - _time.GetUtcNow().UtcDateTime >= Reserve)
+            Reload();
+            if (_leaf is not null && _leaf.NotAfter - _time.GetUtcNow().UtcDateTime >= RenewBefore)
                 return;
         }
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -8,7 +8,7 @@ using MessagePack.Formatters;
 
 namespace Orchestrator.Core.Serialization;
 
-/// <summary>The package's own formatter of a number, a truth or a duration, for use inside of others.</summary>
+/// <summary>Wraps MessagePack's built-in formatter for a number, bool or duration, for use in other ones.</summary>
 internal readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : struct
 {
     private static readonly IMessagePackFormatter<T> Package = (IMessagePackFormatter<T>)Find();
@@ -36,7 +36,7 @@ internal readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : 
     };
 }
 
-/// <summary>Stands for a type that no formatter was made for, and says so when it is used.</summary>
+/// <summary>A placeholder for a type without a formatter. Throws when used.</summary>
 internal sealed class MissingFormatter<T> : IMessagePackFormatter<T>
 {
     public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
@@ -49,7 +49,7 @@ internal sealed class MissingFormatter<T> : IMessagePackFormatter<T>
         + "an abstract one with [Union]");
 }
 
-/// <summary>A string. The package's own formatter takes nil, and U+FFFD for bytes that are no UTF-8.</summary>
+/// <summary>Strict strings: the built-in formatter accepts nil and replaces invalid UTF-8 with U+FFFD.</summary>
 internal readonly struct TextFormatter : IMessagePackFormatter<string>
 {
     private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
@@ -81,14 +81,14 @@ internal readonly struct TextFormatter : IMessagePackFormatter<string>
     }
 }
 
-/// <summary>Reads a copy: the input's buffer may be used again.</summary>
+/// <summary>Copies the bytes, because the input buffer may be reused.</summary>
 internal readonly struct BytesFormatter : IMessagePackFormatter<ReadOnlyMemory<byte>>
 {
     public void Serialize(
         ref MessagePackWriter writer, ReadOnlyMemory<byte> value, MessagePackSerializerOptions options) =>
         writer.Write(value.Span);
 
-    /// <remarks>The package would take a string too.</remarks>
+    /// <remarks>The built-in reader would also accept a string.</remarks>
     public ReadOnlyMemory<byte> Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
         reader.NextMessagePackType == MessagePackType.Binary
             ? reader.ReadBytes()!.Value.ToArray()
@@ -106,8 +106,8 @@ internal readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T
 }
 
 /// <summary>
-/// A moment to 100 ns as the timestamp of MessagePack; it comes back in UTC. The package's formatter would write the
-/// offset too, and its reader takes more nanoseconds than a second has.
+/// A MessagePack timestamp with 100 ns precision, read back as UTC. The built-in formatter would also write the
+/// offset, and its reader accepts out-of-range nanoseconds.
 /// </summary>
 internal readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
 {
@@ -173,7 +173,7 @@ internal readonly struct NullableFormatter<T, TFormatter> : IMessagePackFormatte
 internal readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFormatter<ImmutableArray<T>>
     where TFormatter : struct, IMessagePackFormatter<T>
 {
-    /// <summary>More room than this is made only for items that are really there.</summary>
+    /// <summary>The maximum preallocation. Beyond it, the array grows only as items are read.</summary>
     private const int TrustedCount = 1024;
 
     public void Serialize(ref MessagePackWriter writer, ImmutableArray<T> value, MessagePackSerializerOptions options)
@@ -251,7 +251,7 @@ internal readonly struct StringMapFormatter<T, TFormatter> : IMessagePackFormatt
     }
 }
 
-/// <summary>What a required member gets when the data lacks it: a record that lacks all of its own.</summary>
+/// <summary>The default for a missing required member: a record deserialized from an empty array.</summary>
 internal static class EmptyRecord
 {
     private static readonly byte[] NoSlots = [0x90];
@@ -264,10 +264,10 @@ internal static class EmptyRecord
     }
 }
 
-/// <summary>The number that says which member of a closed hierarchy follows.</summary>
+/// <summary>The tag that identifies which member of a union follows.</summary>
 internal static class UnionTag
 {
-    /// <param name="slots">of the array that the reader has entered</param>
+    /// <param name="slots">the length of the array that the reader has entered</param>
     public static long Read(ref MessagePackReader reader, int slots, string union) => slots >= 2
         ? reader.ReadInt64()
         : throw new InvalidDataException($"{union} is written as [tag, value], but there are {slots} values");

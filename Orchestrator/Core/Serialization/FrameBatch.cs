@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 
 namespace Orchestrator.Core.Serialization;
 
-/// <summary>Frames of <see cref="FrameStream"/>, one behind the other, for one write.</summary>
+/// <summary>Buffers consecutive <see cref="FrameStream"/> frames for a single write.</summary>
 public sealed class FrameBatch : IBufferWriter<byte>
 {
     private const int HeaderBytes = 4;
-    private const int FirstBytes = 256;
+    private const int InitialBytes = 256;
 
     /// <summary>The pool would keep larger buffers in memory for rare messages.</summary>
     private const int MaxPooledBytes = 128 * 1024;
@@ -28,7 +28,7 @@ public sealed class FrameBatch : IBufferWriter<byte>
         BinaryPrimitives.WriteInt32BigEndian(_bytes.AsSpan(start), Length - start - HeaderBytes);
     }
 
-    /// <summary>Empties it, and keeps its room up to a limit.</summary>
+    /// <summary>Empties the batch, and keeps the buffer if it is within the limit.</summary>
     public void Clear(int keptBytes)
     {
         Length = 0;
@@ -49,7 +49,7 @@ public sealed class FrameBatch : IBufferWriter<byte>
         var needed = Length + Math.Max(sizeHint, 1);
         if (needed > _bytes.Length)
         {
-            var size = Math.Max(needed, Math.Max(FirstBytes, 2 * _bytes.Length));
+            var size = Math.Max(needed, Math.Max(InitialBytes, 2 * _bytes.Length));
             Replace(size <= MaxPooledBytes ? ArrayPool<byte>.Shared.Rent(size) : new byte[size]);
         }
         return _bytes.AsSpan(Length);

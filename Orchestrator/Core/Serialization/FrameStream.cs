@@ -4,15 +4,15 @@ using System.IO.Pipelines;
 
 namespace Orchestrator.Core.Serialization;
 
-/// <summary>Messages on a byte stream: four bytes of length, highest first, then one MessagePack value.</summary>
+/// <summary>Frames messages on a byte stream: a four-byte big-endian length, then one MessagePack value.</summary>
 public static class FrameStream
 {
     private const int HeaderBytes = 4;
 
-    /// <summary>More room than this is made only for bytes that have really come.</summary>
+    /// <summary>The maximum preallocation. Beyond it, the buffer grows only as bytes arrive.</summary>
     private const int TrustedBytes = 64 * 1024;
 
-    /// <summary>Writes one frame in one piece and flushes it. One writer a stream at a time.</summary>
+    /// <summary>Writes one frame in a single write and flushes. Only one writer per stream at a time.</summary>
     public static async ValueTask WriteFrameAsync<T>(Stream stream, T message, CancellationToken ct) where T : class
     {
         var frame = new FrameBatch();
@@ -25,7 +25,7 @@ public static class FrameStream
     /// <summary>Reads one frame; null when the stream ends between two of them.</summary>
     /// <param name="stream">one reader at a time</param>
     /// <param name="maxBytes">longest message to accept, without the length itself</param>
-    /// <param name="ct">leaves the stream inside a frame: no further read can succeed</param>
+    /// <param name="ct">cancelling leaves the stream mid-frame, so no further read can succeed</param>
     /// <exception cref="EndOfStreamException">the stream ends inside a frame</exception>
     /// <exception cref="InvalidDataException">the frame is longer than allowed, or holds no such message</exception>
     public static async ValueTask<T?> ReadFrameAsync<T>(Stream stream, int maxBytes, CancellationToken ct)

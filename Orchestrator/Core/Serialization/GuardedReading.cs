@@ -2,29 +2,27 @@ using MessagePack;
 
 namespace Orchestrator.Core.Serialization;
 
-/// <summary>
-/// Reading of arrays whose lengths nobody vouches for: the package takes a count from 2^31 on for a negative one.
-/// </summary>
+/// <summary>Reads untrusted array and map lengths. MessagePack returns counts of 2^31 or more as negative.</summary>
 internal static class GuardedReading
 {
-    /// <summary>Goes one level down, so that nested input cannot exhaust the stack.</summary>
-    /// <returns>how many values follow; never more than bytes are left</returns>
+    /// <summary>Tracks the nesting depth, so that nested input cannot exhaust the stack.</summary>
+    /// <returns>the number of values; never more than the remaining bytes</returns>
     public static int EnterArray(this ref MessagePackReader reader, MessagePackSerializerOptions options)
     {
         options.Security.DepthStep(ref reader);
-        return Believable(reader.ReadArrayHeader());
+        return NonNegative(reader.ReadArrayHeader());
     }
 
-    /// <returns>how many pairs of key and value follow; never more than bytes are left for</returns>
+    /// <returns>the number of key-value pairs; never more than the remaining bytes can hold</returns>
     public static int EnterMap(this ref MessagePackReader reader, MessagePackSerializerOptions options)
     {
         options.Security.DepthStep(ref reader);
-        return Believable(reader.ReadMapHeader());
+        return NonNegative(reader.ReadMapHeader());
     }
 
-    /// <summary>Passes over the values that nobody asked for.</summary>
-    /// <param name="count">of all values in the array</param>
-    /// <param name="known">of those that were read, if they were there</param>
+    /// <summary>Skips the remaining, unknown values.</summary>
+    /// <param name="count">the length of the array</param>
+    /// <param name="known">the number of leading values that the caller has read, if present</param>
     public static void LeaveArray(this ref MessagePackReader reader, int count, int known)
     {
         for (; known < count; known++)
@@ -32,7 +30,7 @@ internal static class GuardedReading
         reader.Depth--;
     }
 
-    /// <summary>Passes over one value of any kind, whatever is in it, without recursion.</summary>
+    /// <summary>Skips one value of any kind, including nested values, without recursion.</summary>
     public static void SkipValue(this ref MessagePackReader reader)
     {
         for (var pending = 1L; pending > 0; pending--)
@@ -40,10 +38,10 @@ internal static class GuardedReading
             switch (reader.NextMessagePackType)
             {
                 case MessagePackType.Array:
-                    pending += Believable(reader.ReadArrayHeader());
+                    pending += NonNegative(reader.ReadArrayHeader());
                     break;
                 case MessagePackType.Map:
-                    pending += 2L * Believable(reader.ReadMapHeader());
+                    pending += 2L * NonNegative(reader.ReadMapHeader());
                     break;
                 default:
                     reader.Skip();
@@ -52,5 +50,5 @@ internal static class GuardedReading
         }
     }
 
-    private static int Believable(int count) => count >= 0 ? count : throw new EndOfStreamException();
+    private static int NonNegative(int count) => count >= 0 ? count : throw new EndOfStreamException();
 }

@@ -10,12 +10,12 @@ namespace Orchestrator.Core.Serialization;
 /// closed hierarchies with <see cref="UnionAttribute"/> as <c>[tag, record]</c>. Equal values give equal bytes.
 /// </summary>
 /// <remarks>
-/// Readers pass over slots they do not know. A slot that is missing or nil keeps what the property's initializer says;
-/// a <c>required</c> property, which has none, gets the empty value of its type. So versions can talk to each other.
+/// For compatibility between versions, readers skip unknown slots. A missing or nil slot keeps the property's
+/// initial value; a <c>required</c> property, which has none, gets the empty value of its type.
 /// </remarks>
 public static class RecordSerializer
 {
-    /// <summary>Records and collections inside each other.</summary>
+    /// <summary>The maximum nesting of records and collections.</summary>
     private const int MaxDepth = 100;
 
     private static readonly MessagePackSerializerOptions Options =
@@ -60,7 +60,7 @@ public static class RecordSerializer
         }
     }
 
-    /// <summary>What the package means by an exception; null for those that do not speak of the bytes.</summary>
+    /// <summary>Describes a MessagePack exception; null if it is not caused by invalid data.</summary>
     private static string? ProblemOf(Exception e) => e switch
     {
         InvalidDataException or MessagePackSerializationException => e.Message,

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives.Templates;
 
 namespace Orchestrator.Core.Templating;
 
-/// <summary>Where in a container's spec templates may be.</summary>
+/// <summary>Visits the fields of a container spec that may contain templates.</summary>
 internal static class ContainerTemplates
 {
     /// <summary>False if there is certainly no template. Unlike <see cref="Map"/>, it copies nothing.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Templating;
 
-/// <summary>What the templates of one task are filled in from.</summary>
+/// <summary>The values available to a task's templates.</summary>
 public sealed record TemplateContext
 {
     public ServiceId ServiceId { get; init; }
@@ -31,7 +31,7 @@ public sealed record TemplateContext
 
     public string TaskName { get; init; } = "";
 
-    /// <summary>0 = the node is the slot; it shows as nothing then.</summary>
+    /// <summary>0 if the task is identified by its node instead; it then expands to an empty string.</summary>
     public int Slot { get; init; }
 
     /// <summary>null outside of secrets and configs.</summary>
@@ -81,14 +81,14 @@ public sealed record TemplateContext
     }
 }
 
-/// <summary>What only templates in secrets and configs may ask for; null when there is none of that name.</summary>
+/// <summary>Lookups available only in secret and config templates. Each returns null for an unknown name.</summary>
 public sealed record TemplateTexts
 {
     public required Func<string, string?> Variable { get; init; }
 
-    /// <summary>By the target that the service gives it.</summary>
+    /// <summary>Looks up a secret by its target in the service.</summary>
     public required Func<string, string?> Secret { get; init; }
 
-    /// <summary>By the target that the service gives it.</summary>
+    /// <summary>Looks up a config by its target in the service.</summary>
     public required Func<string, string?> Config { get; init; }
 }

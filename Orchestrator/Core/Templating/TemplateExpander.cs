@@ -4,15 +4,13 @@ using Orchestrator.Core.Primitives.Templates;
 namespace Orchestrator.Core.Templating;
 
 /// <summary>
-/// The templates of docker's services: the part of Go's text/template that makes sense there. Fields, <c>index</c>,
+/// Expands Docker service templates, a subset of Go's text/template: fields, <c>index</c>,
 /// <c>join</c>, conditions, pipes, parentheses, comments and trim markers; no loops and variables.
 /// </summary>
 public static class TemplateExpander
 {
-    /// <summary>
-    /// What is wrong with the template; null when it can be filled in (given that the labels it names exist).
-    /// </summary>
-    /// <param name="isFile">of a secret or config</param>
+    /// <summary>Returns an error message, or null if valid. Does not check that referenced labels exist.</summary>
+    /// <param name="isFile">the text is the content of a secret or config</param>
     public static string? Validate(string text, bool isFile = false)
     {
         try
@@ -26,7 +24,7 @@ public static class TemplateExpander
         }
     }
 
-    /// <summary>What is wrong with the first bad template of the spec, and where; null when all are good.</summary>
+    /// <summary>Returns the error for the spec's first invalid template, or null if all are valid.</summary>
     public static string? Validate(ContainerSpec spec)
     {
         if (!ContainerTemplates.MayHaveAny(spec))
@@ -46,14 +44,14 @@ public static class TemplateExpander
         }
     }
 
-    /// <exception cref="TemplateException">the template is wrong, or names a label that the service lacks</exception>
+    /// <exception cref="TemplateException">the template is invalid, or refers to a missing label</exception>
     public static string Expand(string text, TemplateContext context) => Fill(text, context, isFile: false);
 
     /// <summary>
-    /// Fills in a secret or config. There, templates may also ask for <c>env "NAME"</c>, and for other files of the
+    /// Expands a secret or config. These templates may also use <c>env "NAME"</c>, and read other files of the
     /// task by their targets: <c>secret "target"</c>, <c>config "target"</c>.
     /// </summary>
-    /// <exception cref="TemplateException">the template is wrong, or names what the service lacks</exception>
+    /// <exception cref="TemplateException">the template is invalid, or refers to a missing value</exception>
     public static string ExpandFile(string text, TemplateContext context) => Fill(text, context, isFile: true);
 
     private static string Fill(string text, TemplateContext context, bool isFile) => ContainerTemplates.HasAction(text)
@@ -61,21 +59,18 @@ public static class TemplateExpander
         : text;
 
     /// <summary>
-    /// Fills in the values of the environment, the hostname, and of each mount source, target, volume labels and
-    /// values of driver options. Nothing else holds templates.
+    /// Expands environment values, the hostname, and each mount's source, target, volume labels and driver option
+    /// values. No other field supports templates.
     /// </summary>
-    /// <exception cref="TemplateException">as <see cref="Expand(string, TemplateContext)"/>; says which
-    /// setting</exception>
+    /// <exception cref="TemplateException">the message names the setting that failed</exception>
     public static ContainerSpec Expand(ContainerSpec spec, TemplateContext context) =>
         ContainerTemplates.Map(spec, text => Expand(text, context));
 
-    /// <summary>
-    /// It has conditions, which agents without <see cref="AgentAbilities.Conditions"/> take for a mistake.
-    /// </summary>
+    /// <summary>Agents without <see cref="AgentAbilities.Conditions"/> reject templates with conditions.</summary>
     public static bool HasConditions(ContainerSpec spec) =>
         ContainerTemplates.MayHaveAny(spec) && Any(spec, HasConditions);
 
-    /// <summary>It uses a field that requires <see cref="AgentAbilities.Pods"/> and their log format.</summary>
+    /// <summary>Whether a template field requires <see cref="AgentAbilities.Pods"/> and their log format.</summary>
     public static bool HasPodFields(ContainerSpec spec) =>
         ContainerTemplates.MayHaveAny(spec) && Any(spec, HasPodFields);
 
@@ -115,7 +110,7 @@ public static class TemplateExpander
         }
         catch (TemplateException)
         {
-            return false; // wherever its task runs, it says what is wrong
+            return false; // every node reports the error when it runs the task
         }
     }
 

@@ -2,15 +2,15 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Transport;
 
-/// <summary>Rids whoever waits for a call of it soon after it is over, even when its end is never told.</summary>
+/// <summary>Releases the caller soon after a streaming call is over, even if the call never completes.</summary>
 /// <remarks>
-/// When a connection breaks while a body ends, the HTTP/2 client may leave a lock of its own held for ever: reading,
-/// cancelling and disposing never return then. <see cref="PushContent"/> avoids what is known to lead there; what hangs
-/// all the same is left behind, with one thread, and whoever waits goes on.
+/// If a connection breaks while a body ends, the HTTP/2 client may hold an internal lock forever, so reading,
+/// cancelling and disposing never return. <see cref="PushContent"/> avoids the known causes. A call that still hangs
+/// is abandoned, which leaks one thread.
 /// </remarks>
 internal sealed class CallEnd(TimeProvider clock)
 {
-    /// <summary>Longer than any end that is told: see <see cref="PushContent"/>.</summary>
+    /// <summary>Longer than any orderly shutdown: see <see cref="PushContent"/>.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(7);
 
     private readonly TaskCompletionSource _over = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -28,19 +28,19 @@ internal sealed class CallEnd(TimeProvider clock)
         }
     }
 
-    /// <param name="call">disposes what it uses; left behind when it does not end in time</param>
+    /// <param name="call">disposes its own resources; abandoned if it does not complete in time</param>
     /// <param name="ct">the call is over when it is cancelled; the call's own token is cancelled soon after</param>
-    /// <exception cref="IOException">the call was left behind</exception>
+    /// <exception cref="IOException">the call was abandoned</exception>
     public async Task AwaitAsync(Func<CancellationToken, Task> call, CancellationToken ct)
     {
-        // Its own, and cancelled on another thread: whoever cancels must not wait for what hangs.
-        var life = new CancellationTokenSource();
-        await using var given = ct.UnsafeRegister(_ =>
+        // A separate token, cancelled on another thread, so that a hung call cannot block the canceller.
+        var lifetime = new CancellationTokenSource();
+        await using var registration = ct.UnsafeRegister(_ =>
         {
-            life.CancelSoon();
+            lifetime.CancelSoon();
             _over.TrySetResult();
         }, null);
-        var calling = call(life.Token);
+        var calling = call(lifetime.Token);
         try
         {
             await Task.WhenAny(calling, _over.Task);
@@ -48,7 +48,7 @@ internal sealed class CallEnd(TimeProvider clock)
         }
         catch (TimeoutException)
         {
-            life.CancelSoon();
+            lifetime.CancelSoon();
             if (!calling.IsCompleted)
                 throw new IOException("the connection was lost and did not close in time");
             await calling;

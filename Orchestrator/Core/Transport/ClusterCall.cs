@@ -8,12 +8,12 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Core.Transport;
 
-/// <summary>What all who serve short calls on the cluster's port do alike: caller, body, answer, refusal.</summary>
+/// <summary>Helpers for unary handlers on the cluster port: peer identity, bodies and error responses.</summary>
 internal static class ClusterCall
 {
     private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(2);
 
-    /// <exception cref="RefusedException">the caller has shown no certificate of this cluster</exception>
+    /// <exception cref="RefusedException">the caller presented no certificate of this cluster</exception>
     public static PeerIdentity PeerOf(HttpContext context) =>
         Caller.Of(context).Node
         ?? throw new RefusedException(StatusCodes.Status403Forbidden, ClusterAuthenticator.NodesOnly);
@@ -22,8 +22,8 @@ internal static class ClusterCall
     public static void UsePipeline(IApplicationBuilder app) =>
         app.Use(next => context => AnswerAsync(context, () => next(context))).UseAccessControl();
 
-    /// <summary>The whole body.</summary>
-    /// <exception cref="BadHttpRequestException">it is longer than that</exception>
+    /// <summary>Reads the whole request body.</summary>
+    /// <exception cref="BadHttpRequestException">the body exceeds the limit</exception>
     public static async Task<byte[]> ReadAsync(HttpContext context, int maxBytes, CancellationToken ct)
     {
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
@@ -39,7 +39,7 @@ internal static class ClusterCall
         await context.Response.Body.WriteAsync(answer, ct);
     }
 
-    /// <summary>Expected failures of <paramref name="handle"/> become a status with a plain sentence.</summary>
+    /// <summary>Maps expected failures of <paramref name="handle"/> to a status and a plain-text message.</summary>
     public static async Task AnswerAsync(HttpContext context, Func<Task> handle)
     {
         try
@@ -70,7 +70,7 @@ internal static class ClusterCall
         }
     }
 
-    /// <summary>The connection is cut instead when the answer has begun.</summary>
+    /// <summary>Sends an error response, or aborts the request if the response has already started.</summary>
     public static async Task RefuseAsync(HttpContext context, int status, string message)
     {
         if (context.Response.HasStarted)
@@ -87,8 +87,8 @@ internal static class ClusterCall
     }
 
     /// <summary>
-    /// The answer is complete, and the caller has time to end its body by itself: one that is reset while it is written
-    /// may hang its writer, see <see cref="PushContent"/>.
+    /// Completes the response and gives the caller time to finish its request body. Resetting a body while it is
+    /// being written may hang the writer; see <see cref="PushContent"/>.
     /// </summary>
     private static async Task DrainAsync(HttpContext context)
     {
@@ -101,7 +101,7 @@ internal static class ClusterCall
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or BadHttpRequestException)
         {
-            // It has gone, or says too much.
+            // The caller disconnected or sent too much.
         }
     }
 

@@ -39,7 +39,7 @@ public sealed class ClusterConnector
     public static ClusterConnector ForJoining(X509Certificate2 ca, TimeProvider clock) =>
         new(refused => TlsPolicy.ForJoining(ca, clock, refused));
 
-    /// <summary>Without checking the other side.</summary>
+    /// <summary>Does not verify the server's certificate.</summary>
     internal static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
 
     /// <summary>
@@ -58,10 +58,9 @@ public sealed class ClusterConnector
             context.DnsEndPoint, connectLimit ?? ConnectTimeout, ct),
     };
 
-    /// <summary>A client for calls that last, over one HTTP/2 connection; the caller disposes it.</summary>
+    /// <summary>A client for long-lived calls over one HTTP/2 connection; the caller disposes it.</summary>
     /// <param name="address"><c>ip:port</c></param>
-    /// <param name="ping">a manager that is silent this long is asked for a sign of life, and has as long to give
-    /// it; the handler takes no less than a second</param>
+    /// <param name="ping">the keep-alive ping interval and timeout; at least one second is used</param>
     /// <param name="connectLimit">null = <see cref="ConnectTimeout"/></param>
     /// <param name="windowBytes">initial flow control window of each response</param>
     internal HttpClient CreateStreamingClient(

@@ -4,15 +4,15 @@ using System.Net.Sockets;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>
-/// Addresses that lead to the host itself, or no further than its link, where services listen that trust whoever
-/// reaches them. What others name as an address must not lead there unasked. Pure.
+/// Detects host-local and link-local addresses, where services often trust every client. User-supplied addresses
+/// must not reach them unless explicitly allowed (SSRF protection). Pure.
 /// </summary>
 public static class LocalAddresses
 {
-    /// <summary>Behind it an address of IPv4 is written for a translator.</summary>
-    private static readonly IPNetwork Translated = IPNetwork.Parse("64:ff9b::/96");
+    /// <summary>The NAT64 prefix, which embeds an IPv4 address.</summary>
+    private static readonly IPNetwork Nat64 = IPNetwork.Parse("64:ff9b::/96");
 
-    /// <summary>The whole of it stands for "this host" or is never routed.</summary>
+    /// <summary>Ranges that mean "this host" or are never routed.</summary>
     private static readonly IPNetwork[] Unrouted =
     [
         IPNetwork.Parse("0.0.0.0/8"), IPNetwork.Parse("240.0.0.0/4"), IPNetwork.Parse("::/96"),
@@ -23,8 +23,8 @@ public static class LocalAddresses
 
     private static readonly IPNetwork Multicast = IPNetwork.Parse("224.0.0.0/4");
 
-    /// <param name="own">addresses of the host</param>
-    /// <returns>what kind of local address it is, as <c>a loopback address</c>; null: it leads to others</returns>
+    /// <param name="own">the host's addresses</param>
+    /// <returns>a description such as <c>a loopback address</c>; null if the address is not local</returns>
     public static string? KindOf(IPAddress address, IEnumerable<IPAddress> own)
     {
         var plain = Plain(address);
@@ -36,10 +36,10 @@ public static class LocalAddresses
             : null;
     }
 
-    /// <summary>The address of IPv4 that one of IPv6 stands for.</summary>
+    /// <summary>Extracts the IPv4 address from an IPv4-mapped or NAT64 address.</summary>
     private static IPAddress Plain(IPAddress address) =>
         address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
-        : address.AddressFamily == AddressFamily.InterNetworkV6 && Translated.Contains(address)
+        : address.AddressFamily == AddressFamily.InterNetworkV6 && Nat64.Contains(address)
             ? new IPAddress(address.GetAddressBytes()[^4..])
         : address;
 }

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace Orchestrator.Core.Transport;
 
-/// <summary>A request body of the cluster's port that lasts for months and may be silent in between.</summary>
+/// <summary>Lifts the size and rate limits for a streaming request body that may last for months and idle.</summary>
 internal static class LongBody
 {
     public static void Allow(HttpContext context)

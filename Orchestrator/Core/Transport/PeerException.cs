@@ -1,12 +1,12 @@
 namespace Orchestrator.Core.Transport;
 
-/// <summary>A connection between hosts that must not or cannot come about. The message is for the user.</summary>
+/// <summary>A connection between hosts failed or was rejected. The message is for the user.</summary>
 public sealed class PeerException(PeerProblem problem, string message, Exception? inner = null)
     : Exception(message, inner)
 {
     public PeerProblem Problem { get; } = problem;
 
-    /// <summary>The problem inside what an HTTP client has wrapped around it.</summary>
+    /// <summary>Finds this exception among the inner exceptions of an HTTP client error.</summary>
     public static PeerException? In(Exception? error)
     {
         while (error is not null and not PeerException)
@@ -17,10 +17,10 @@ public sealed class PeerException(PeerProblem problem, string message, Exception
 
 public enum PeerProblem
 {
-    /// <summary>Nothing answers at the address, or not in time.</summary>
+    /// <summary>The connection failed or timed out.</summary>
     Unreachable,
 
-    /// <summary>Something answers that does not speak TLS 1.3 as a manager does.</summary>
+    /// <summary>The server does not speak TLS 1.3 as a manager does.</summary>
     NotAManager,
 
     /// <summary>The certificate is not from this cluster's CA, or names another cluster.</summary>

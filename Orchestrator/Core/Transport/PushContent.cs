@@ -4,17 +4,17 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Core.Transport;
 
 /// <summary>A request body that is written while the response is read.</summary>
-/// <param name="write">writes it; the body ends when it completes, in good order even when it fails</param>
+/// <param name="write">writes the body, which ends normally when this completes, even if it throws</param>
 /// <remarks>
-/// Whoever gives a call up ends the body first, and normally, then leaves the response. Both at once, or a body that
-/// fails because its connection breaks, may leave a lock inside the HTTP/2 client held for ever (seen on .NET 10.0.12),
-/// and disposing the response never returns: see <see cref="CallEnd"/>. And a call whose answer was complete before it
-/// was looked at waits for the body, whatever its own token says: so a body ends when it is told that nobody reads it.
+/// To abort a call, first end the body normally, then dispose the response. Doing both at once, or failing the body
+/// on a broken connection, may hold a lock inside the HTTP/2 client forever (seen on .NET 10.0.12), and disposing the
+/// response then never returns: see <see cref="CallEnd"/>. Also, a call whose response completed before it was read
+/// waits for the body and ignores its token. The body must therefore end as soon as the server stops reading it.
 /// </remarks>
 internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) : HttpContent
 {
-    /// <summary>A body that nobody reads any more is followed by the end of the answer within this time.</summary>
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(5);
+    /// <summary>After the server stops reading the body, the response must end within this time.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(5);
 
     protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context) =>
         SerializeToStreamAsync(stream, context, CancellationToken.None);
@@ -26,8 +26,8 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
     /// <summary>Lets the body end before the reading of the response is cancelled.</summary>
     /// <param name="write">writes the body until its token is cancelled</param>
     /// <param name="reading">cancelled when the body has ended and <paramref name="ct"/> is cancelled, or the writer
-    /// has failed; some seconds after <paramref name="unread"/>, if the answer has not ended by then</param>
-    /// <param name="unread">cancelled when nobody reads the body any more</param>
+    /// has failed; or a few seconds after <paramref name="unread"/>, if the response has not ended by then</param>
+    /// <param name="unread">cancelled when the server stops reading the body</param>
     /// <param name="ct">ends the writer</param>
     public static async Task EndFirstAsync(
         Func<CancellationToken, Task> write,
@@ -36,7 +36,7 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
         CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        // Not on the thread that says it: the HTTP/2 client reads with that one.
+        // Cancel on another thread: the signalling thread is the HTTP/2 client's reader.
         await using var soon = unread.UnsafeRegister(
             static source => ((CancellationTokenSource)source!).CancelSoon(), ended);
         try
@@ -45,7 +45,7 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested || unread.IsCancellationRequested)
         {
-            // The body ends where it is.
+            // End the body normally.
         }
         catch
         {
@@ -53,7 +53,7 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
             throw;
         }
         if (unread.IsCancellationRequested)
-            reading.CancelAfter(AnswerLimit); // an end that gets lost with the connection must not be waited for
+            reading.CancelAfter(ResponseTimeout); // the end of the response may be lost with the connection
         ct.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelSoon(), reading);
     }
 

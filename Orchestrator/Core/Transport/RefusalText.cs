@@ -2,12 +2,12 @@ using System.Text;
 
 namespace Orchestrator.Core.Transport;
 
-/// <summary>What a manager says when it refuses a call.</summary>
+/// <summary>Reads the error message from a manager's response.</summary>
 internal static class RefusalText
 {
     private const int MaxBytes = 4096;
 
-    /// <summary>Its sentence, or the status when it says nothing; not more than is fit for a log.</summary>
+    /// <summary>The body, truncated for logging, or the status code if the body is empty.</summary>
     public static async Task<string> ReadAsync(HttpResponseMessage response, CancellationToken ct)
     {
         await using var body = await response.Content.ReadAsStreamAsync(ct);

@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Makes what a new cluster begins with: its CA, its tokens, and its first manager.</summary>
+/// <summary>Bootstraps a new cluster: its CA, join tokens and first manager.</summary>
 internal sealed class ClusterFounder : IDisposable
 {
     private readonly CertificateAuthority _ca;
@@ -39,7 +39,7 @@ internal sealed class ClusterFounder : IDisposable
     }
 
     /// <summary>The first transaction of the cluster's log.</summary>
-    /// <param name="runtime">of this host, which says the rest of itself later</param>
+    /// <param name="runtime">this host's runtime; the agent reports the rest of the node description later</param>
     public Transaction FirstTransaction(
         InitCommand command, string managerAddress, string runtime, HostContext context)
     {
@@ -67,7 +67,7 @@ internal sealed class ClusterFounder : IDisposable
         var ingress = IngressNetwork.New(
             StateSnapshot.Empty, cluster, new NetworkId(context.Ids.Next()), context.Now,
             node with { Description = routed });
-        // There is no older manager: a new cluster has all that this version knows.
+        // A new cluster has no older managers, so it starts at the current format.
         return Transaction.Of(Change.Create(ingress.Cluster), Change.Create(ingress.Network), Change.Create(node)) with
         {
             Format = Transaction.CurrentFormat,

@@ -6,14 +6,14 @@ using Orchestrator.NodeAgent.Clustering;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Talks to the managers when this host comes and goes.</summary>
+/// <summary>Sends this host's join and leave requests to the managers.</summary>
 internal static class ClusterJoin
 {
-    /// <summary>For all managers together.</summary>
-    private static readonly TimeSpan FarewellLimit = TimeSpan.FromSeconds(5);
+    /// <summary>The total for all managers.</summary>
+    private static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Tries the managers in turn; the first that answers, and knows who leads, decides.</summary>
-    /// <exception cref="ApiException">why this host is not a node now</exception>
+    /// <summary>Tries the managers in order, until one is reachable and knows the leader.</summary>
+    /// <exception cref="ApiException">the join failed</exception>
     public static async Task<NodeIdentity> RunAsync(
         JoinCommand command, JoiningHost host, HostContext context, CancellationToken ct)
     {
@@ -29,37 +29,35 @@ internal static class ClusterJoin
             catch (JoinException exception)
             {
                 last = exception;
-                if (!IsForNow(exception))
+                if (!IsTransient(exception))
                     break;
             }
         }
         throw last is null
             ? ApiException.Bad(
                 "no manager address was given: specify one, as in swarmnet join --token TOKEN 192.0.2.1:2377")
-            : new ApiException(IsForNow(last) ? 503 : 500, last.Message);
+            : new ApiException(IsTransient(last) ? 503 : 500, last.Message);
     }
 
-    private static bool IsForNow(JoinException failure) =>
+    private static bool IsTransient(JoinException failure) =>
         failure.Failure is JoinFailure.Unreachable or JoinFailure.Unavailable;
 
-    /// <summary>
-    /// Tells the managers that this worker goes on purpose; if nobody listens, they find out by themselves.
-    /// </summary>
-    public static async Task SayFarewellAsync(
+    /// <summary>Notifies the managers that this worker is leaving. Best effort: they also detect its absence.</summary>
+    public static async Task NotifyLeaveAsync(
         RunningNode membership, HostContext context, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(FarewellLimit, context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var limit = new CancellationTokenSource(LeaveTimeout, context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         foreach (var manager in membership.KnownManagers)
         {
             try
             {
-                await new JoinClient(context.Time).LeaveAsync(manager, membership.Identity, either.Token);
+                await new JoinClient(context.Time).LeaveAsync(manager, membership.Identity, linked.Token);
                 return;
             }
             catch (JoinException)
             {
-                // Leaving does not depend on it.
+                // Leaving does not depend on the notification.
             }
             catch (OperationCanceledException) when (!ct.IsCancellationRequested)
             {

@@ -11,31 +11,31 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Executable.Clustering;
 
 /// <summary>
-/// What a node does before it leaves its cluster: out of the managers' group, and an end of its tasks, which nobody
-/// would ever stop afterwards.
+/// The steps before a node leaves its cluster: leave the Raft group, and stop the node's tasks, which would otherwise
+/// run unmanaged forever.
 /// </summary>
 internal sealed partial class Departure(HostContext context, ILogger logger)
 {
     private static readonly TimeSpan StopTasksLimit = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whoever forces it waits for an answer: shorter than a client's patience.</summary>
+    /// <summary>Shorter than the client's timeout, so that a forced leave still gets a response.</summary>
     private static readonly TimeSpan ForcedStopLimit = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan LeaveNetworksLimit = TimeSpan.FromSeconds(15);
 
-    /// <summary>For the other managers to agree.</summary>
+    /// <summary>The time for the other managers to commit the removal.</summary>
     private static readonly TimeSpan StepDownLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>Between two tries: somebody else has changed the row, or there is no leader now.</summary>
+    /// <summary>The retry delay after an update conflict, or while there is no leader.</summary>
     private static readonly TimeSpan StepDownPause = TimeSpan.FromMilliseconds(200);
 
-    /// <param name="force">goes on when some could not be stopped</param>
-    /// <exception cref="ApiException">they could not be stopped: the node stays, and so do they</exception>
+    /// <param name="force">continue even if some tasks cannot be stopped</param>
+    /// <exception cref="ApiException">the tasks could not be stopped; the node stays in the cluster</exception>
     public async Task StopTasksAsync(RunningNode current, bool force, CancellationToken ct)
     {
-        var patience = force ? ForcedStopLimit : StopTasksLimit;
+        var timeout = force ? ForcedStopLimit : StopTasksLimit;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        limit.CancelAfter(patience);
+        limit.CancelAfter(timeout);
         try
         {
             await current.StopTasksAsync(limit.Token);
@@ -48,7 +48,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
         {
             var why = exception is RuntimeException
                 ? exception.Message
-                : $"they did not stop within {patience.TotalSeconds:0} s";
+                : $"they did not stop within {timeout.TotalSeconds:0} s";
             if (force)
             {
                 LogTasksLeft(logger, why);
@@ -90,7 +90,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
         await LeaveNetworksAsync(network.RemoveAsync);
     }
 
-    /// <summary>What cannot be removed stays and is named: a node that leaves is none any more all the same.</summary>
+    /// <summary>Best effort: failures are logged and do not prevent the node from leaving.</summary>
     public async Task LeaveNetworksAsync(Func<CancellationToken, Task> leave)
     {
         using var limit = new CancellationTokenSource(LeaveNetworksLimit, context.Time);
@@ -106,22 +106,22 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
     }
 
     /// <summary>
-    /// Out of the group before the host goes: a member that never answers again would cost the others their margin.
-    /// Tried for a while only, since whoever leaves by force has a reason.
+    /// Leaves the Raft group first, because a dead member would reduce the group's fault tolerance. Gives up after a
+    /// short timeout, so that a forced leave is not blocked.
     /// </summary>
     public async Task StepDownAsync(ManagerContext manager, ManagerReplica role, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(StepDownLimit, context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         var why = "the other managers did not commit its removal in time";
         try
         {
-            while (await ProblemAsync(manager, role, either.Token) is { } problem)
+            while (await TryDemoteAsync(manager, role, linked.Token) is { } problem)
             {
                 why = problem;
-                await Task.Delay(StepDownPause, context.Time, either.Token);
+                await Task.Delay(StepDownPause, context.Time, linked.Token);
             }
-            await foreach (var status in role.Node.WatchAsync(either.Token))
+            await foreach (var status in role.Node.WatchAsync(linked.Token))
                 if (status.IsRemoved || status.Membership.Find(status.Self) is null)
                     return;
         }
@@ -131,8 +131,8 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
         }
     }
 
-    /// <returns>why the wish for another role is not written; null when it is</returns>
-    private static async Task<string?> ProblemAsync(ManagerContext manager, ManagerReplica role, CancellationToken ct)
+    /// <returns>the reason why the demotion was not stored; null on success</returns>
+    private static async Task<string?> TryDemoteAsync(ManagerContext manager, ManagerReplica role, CancellationToken ct)
     {
         try
         {
@@ -151,13 +151,13 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
         }
     }
 
-    /// <summary>For a node that was taken out: there is nobody to ask whether it may leave them.</summary>
+    /// <summary>For a node that was removed from the cluster. Never forces, since no user can allow that.</summary>
     /// <returns>false when they could not be stopped now</returns>
-    public async Task<bool> TryStopTasksAsync(RunningNode expelled, CancellationToken ct)
+    public async Task<bool> TryStopTasksAsync(RunningNode removed, CancellationToken ct)
     {
         try
         {
-            await StopTasksAsync(expelled, force: false, ct);
+            await StopTasksAsync(removed, force: false, ct);
             return true;
         }
         catch (ApiException exception)

@@ -23,13 +23,13 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>This host's part in a cluster: none, worker or manager. One command at a time changes it.</summary>
+/// <summary>This host's cluster membership: none, worker or manager. Commands that change it are serialized.</summary>
 internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 {
-    /// <summary>How long the end of the daemon waits for a command that it has interrupted.</summary>
+    /// <summary>How long daemon shutdown waits for a cancelled command.</summary>
     private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>Between two tries to stop the tasks of a node that was removed.</summary>
+    /// <summary>The retry delay for stopping the tasks of a removed node.</summary>
     private static readonly TimeSpan RemovalPause = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan FencePause = TimeSpan.FromMilliseconds(500);
@@ -104,7 +104,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         : new LocalNodeStatus());
 
     /// <summary>
-    /// Takes up the membership of an earlier run, if there was one; else clears what an interrupted attempt left.
+    /// Resumes the stored membership, if any. Otherwise cleans up after an interrupted init or join.
     /// </summary>
     /// <exception cref="OptionException">the stored state cannot be used</exception>
     public async Task ResumeAsync()
@@ -119,7 +119,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         if (_stateFile.Load() is not { } state)
         {
-            Forget();
+            DeleteLocalState();
             await LeaveFormerNetworksAsync();
             return;
         }
@@ -139,18 +139,18 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task UnlockAsync(byte[] key, CancellationToken ct)
     {
-        using var turn = await EnterAsync(ct);
+        using var held = await EnterAsync(ct);
         if (_locked is null)
             throw ApiException.Conflict("swarm is not locked");
         if (!_context.Seal.TryUnlock(key))
             throw new ApiException(401, "swarm could not be unlocked: invalid key provided");
-        await ResumeOrEndAsync();
+        await ResumeOrExitAsync();
         _locked = null;
     }
 
     public async Task ApplyUnlockKeyAsync(CancellationToken ct)
     {
-        using var turn = await EnterAsync(ct);
+        using var held = await EnterAsync(ct);
         if (_membership?.Manager?.Role.Store is not { Current.Cluster: not null } store)
             return;
         try
@@ -166,9 +166,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task<string> InitAsync(InitCommand command, CancellationToken aborted)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
-        var ct = either.Token;
-        using var turn = await EnterAsync(ct);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        var ct = linked.Token;
+        using var held = await EnterAsync(ct);
         if (command.ForceNewCluster)
             return await ForceNewClusterAsync(command);
         NodeRefusals.RequireOutside(Status);
@@ -191,16 +191,16 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task JoinAsync(JoinCommand command, CancellationToken aborted)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
-        var ct = either.Token;
-        using var turn = await EnterAsync(ct);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        var ct = linked.Token;
+        using var held = await EnterAsync(ct);
         if (_membership is { } member)
         {
             await RejoinAsync(member, command, ct);
             return;
         }
         NodeRefusals.RequireOutside(Status);
-        await JoinInTurnAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
+        await JoinUnderLockAsync(command, _ => Task.FromResult(command.RemoteAddresses), ct);
     }
 
     private async Task RejoinAsync(RunningNode member, JoinCommand command, CancellationToken ct)
@@ -217,7 +217,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         finally
         {
-            await ResumeOrEndAsync();
+            await ResumeOrExitAsync();
         }
     }
 
@@ -227,13 +227,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task JoinUnattendedAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
-        using var turn = await EnterAsync(ct);
+        using var held = await EnterAsync(ct);
         // The file decides, not the status: a member that failed to restart is inactive, and a join erases its log.
         if (_stateFile.IsNewHost)
-            await JoinInTurnAsync(command, managers, ct);
+            await JoinUnderLockAsync(command, managers, ct);
     }
 
-    private async Task JoinInTurnAsync(
+    private async Task JoinUnderLockAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
         var addresses = NodeSetup.ChooseLater(command.ListenAddress, command.AdvertiseAddress, _context);
@@ -260,9 +260,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
                 Runtime = runtime,
             };
             var identity = new LiveIdentity(joined);
-            var withdrawal = new JoinRollback(identity, command.RemoteAddresses, _context, _logger);
+            var rollback = new JoinRollback(identity, command.RemoteAddresses, _context, _logger);
             if (joined.NodeId != former?.NodeId)
-                undo.Add(withdrawal);
+                undo.Add(rollback);
             var known = await managers(identity);
             state.Managers = [.. known];
             RunningManager? manager = null;
@@ -270,7 +270,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             {
                 (state, manager) = await _roles.BeginAsync(state, identity, command.RemoteAddresses, ct);
                 state.Managers = [.. known];
-                withdrawal.Manager = manager;
+                rollback.Manager = manager;
                 await manager.Role.JoinAsync(ct);
             }
             _stateFile.Save(state);
@@ -281,17 +281,16 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         });
     }
 
-    /// <remarks>Once begun it comes to its end, also when the client goes away: a node leaves whole or not at all.
-    /// </remarks>
+    /// <remarks>Runs to completion even if the client disconnects, so that a node never leaves partially.</remarks>
     public async Task LeaveAsync(bool force, CancellationToken aborted)
     {
-        using var turn = await EnterAsync(aborted);
+        using var held = await EnterAsync(aborted);
         var ct = _ending.Token;
         if (_locked is { } locked)
         {
             await _departure.RemoveTasksAsync(locked, ct);
             EndStoredMembership();
-            Forget();
+            DeleteLocalState();
             _locked = null;
             LogLeft(_logger, locked.ClusterId);
             return;
@@ -302,7 +301,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             await _departure.StepDownAsync(ContextOf(manager), manager.Role, ct);
         await _departure.StopTasksAsync(current, force, ct);
         if (current.Agent.SessionFailure is not { IsClone: true })
-            await ClusterJoin.SayFarewellAsync(current, _context, ct);
+            await ClusterJoin.NotifyLeaveAsync(current, _context, ct);
         _rejoin.KeepIfExpired(current);
         await EndAsync(current);
         LogLeft(_logger, current.State.ClusterId);
@@ -311,9 +310,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task<RestoredCluster> RestoreAsync(
         RestoreCommand command, Stream backup, CancellationToken aborted)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
-        var ct = either.Token;
-        using var turn = await EnterAsync(ct);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        var ct = linked.Token;
+        using var held = await EnterAsync(ct);
         NodeRefusals.RequireOutside(Status);
         var addresses = NodeSetup.Choose(command.ListenAddress, command.AdvertiseAddress, _context);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
@@ -321,7 +320,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         var id = await AllOrNothingAsync(async undo =>
         {
             _context.Seal.Follow(() => restore.UnlockKey);
-            restore.MakeLog(_paths.Log, addresses.Advertise, _context);
+            restore.CreateLog(_paths.Log, addresses.Advertise, _context);
             var first = new FirstManager(restore.Identity, addresses, runtime);
             var state = await StartFirstAsync(
                 first, address => restore.FirstTransaction(address, runtime, _context), undo, ct);
@@ -351,13 +350,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             Discovery = ExamineDiscovery is { } examine ? await examine(ct) : null, Node = Status,
         };
 
-    /// <summary>Stops this manager, changes its log and starts it again. Once begun it comes to its end.</summary>
+    /// <summary>Stops this manager, rewrites its Raft log and restarts it. Cannot be cancelled.</summary>
     private async Task<string> ForceNewClusterAsync(InitCommand command)
     {
         NodeRefusals.RequireManager(Status);
         var current = _membership!;
         var state = current.State.Copy();
-        state.Managers = []; // those of before might tell this node that it was removed
+        state.Managers = []; // the former managers might report this node as removed
         if (ForcedAddress.Of(command, state, _context) is { } chosen)
             (state.ListenAddress, state.AdvertiseAddress) = (chosen.Listen.ToString(), chosen.Advertise.ToString());
         if (command.DataPathAddress.Length > 0)
@@ -367,7 +366,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         try
         {
             await current.DisposeAsync();
-            // First, since the member asks for the address that is stored here, whatever its log says.
+            // Save first: the member requests the address stored here, regardless of its log.
             _stateFile.Save(state);
             ForcedCluster.Make(state, _context);
         }
@@ -377,13 +376,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         finally
         {
-            await ResumeOrEndAsync(); // as what it was, when the log was not changed
+            await ResumeOrExitAsync(); // resumes the old membership if the log was not changed
         }
         return state.NodeId;
     }
 
-    /// <summary>What cannot be taken up again now may be by the next daemon.</summary>
-    private async Task ResumeOrEndAsync()
+    /// <summary>Exits the daemon if resuming fails; the next daemon start may succeed.</summary>
+    private async Task ResumeOrExitAsync()
     {
         try
         {
@@ -401,20 +400,20 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         _api.Manager = null;
         await _ending.CancelAsync();
-        // A command that is under way undoes what it did, and must not be disturbed at that.
-        var isAlone = await _gate.WaitAsync(CommandLimit);
+        // Let a running command finish its rollback undisturbed.
+        var hasLock = await _gate.WaitAsync(CommandLimit);
         if (_membership is { } current)
             await current.DisposeAsync();
         _api.Dispose();
         _registries.Dispose();
         _networks.Dispose();
-        if (!isAlone)
+        if (!hasLock)
             return;
         _gate.Dispose();
         _ending.Dispose();
     }
 
-    /// <summary>Until cancelled: is a manager while the managers want it to be one.</summary>
+    /// <summary>Starts or stops the manager to match the node's desired role, until cancelled.</summary>
     public Task KeepRoleAsync(CancellationToken ct) => _roles.RunAsync(TryKeepRoleAsync, ct);
 
     /// <summary>Stops the exclusive tasks when their lease expires, unless this manager is unlocked before.</summary>
@@ -427,7 +426,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
     {
-        using var turn = await EnterAsync(ct);
+        using var held = await EnterAsync(ct);
         if (_locked is not { } state)
             return true;
         using var network = RunningNode.NetworkOf(state, _context);
@@ -436,28 +435,28 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         return await fence.TryStopAsync(runtime, ct);
     }
 
-    /// <summary>Until cancelled: leaves a cluster whose managers took this node out.</summary>
+    /// <summary>Leaves the cluster whenever the managers remove this node. Runs until cancelled.</summary>
     public async Task LeaveWhenRemovedAsync(CancellationToken ct)
     {
-        await foreach (var expelled in _removed.Reader.ReadAllAsync(ct))
+        await foreach (var removed in _removed.Reader.ReadAllAsync(ct))
         {
-            LogRemoved(_logger, expelled.State.ClusterId);
-            while (!await TryEndAsync(expelled, ct))
+            LogRemoved(_logger, removed.State.ClusterId);
+            while (!await TryEndAsync(removed, ct))
                 await Task.Delay(RemovalPause, _context.Time, ct);
         }
     }
 
-    /// <summary>Nobody would ever stop the tasks of a node that is none any more, so they go first.</summary>
-    private async Task<bool> TryEndAsync(RunningNode expelled, CancellationToken ct)
+    /// <summary>Stops the tasks first, because nothing would stop them after the membership ends.</summary>
+    private async Task<bool> TryEndAsync(RunningNode removed, CancellationToken ct)
     {
-        using var turn = await EnterAsync(ct);
-        if (_membership != expelled)
+        using var held = await EnterAsync(ct);
+        if (_membership != removed)
             return true;
-        if (!await _departure.TryStopTasksAsync(expelled, ct))
+        if (!await _departure.TryStopTasksAsync(removed, ct))
             return false;
         try
         {
-            await EndAsync(expelled);
+            await EndAsync(removed);
             return true;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -471,7 +470,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     {
         // The probe may take seconds, which commands must not wait for.
         var clone = _membership is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
-        using var turn = await EnterAsync(ct);
+        using var held = await EnterAsync(ct);
         if (_membership is not { } current)
             return true;
         if (current == clone)
@@ -491,7 +490,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         await node.DisposeAsync();
         try
         {
-            await ResumeOrEndAsync();
+            await ResumeOrExitAsync();
             return true;
         }
         catch (ApiException)
@@ -526,7 +525,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     }
 
     /// <summary>Starts the only manager of a cluster that is new or restored.</summary>
-    /// <param name="transaction">what its log goes on with, by the address that others reach it under</param>
+    /// <param name="transaction">builds the next log entry from the advertised address</param>
     private async Task<StoredNode> StartFirstAsync(
         FirstManager first, Func<string, Transaction> transaction, List<IAsyncDisposable> undo, CancellationToken ct)
     {
@@ -550,7 +549,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _membership = null;
         await _departure.LeaveNetworksAsync(current.LeaveNetworksAsync);
         await current.DisposeAsync();
-        Forget();
+        DeleteLocalState();
     }
 
     private void EndStoredMembership()
@@ -561,7 +560,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             _stateFile.Retire();
     }
 
-    /// <summary>Of an earlier membership whose end was not clean.</summary>
+    /// <summary>Removes networks left over from a membership that did not end cleanly.</summary>
     private async Task LeaveFormerNetworksAsync()
     {
         if (!Directory.Exists(_paths.Networks))
@@ -570,23 +569,21 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         await _departure.LeaveNetworksAsync(former.RemoveAsync);
     }
 
-    private void Forget()
+    private void DeleteLocalState()
     {
         _identities.Delete();
-        _paths.ForgetMembership();
+        _paths.DeleteMembership();
         _context.Seal.Remove();
     }
 
-    /// <summary>
-    /// Runs the steps of becoming a node; if one fails, all that was started is stopped and every trace removed.
-    /// </summary>
+    /// <summary>Runs the steps of becoming a node, and rolls all of them back if one fails.</summary>
     private async Task<string> AllOrNothingAsync(Func<List<IAsyncDisposable>, Task<string>> steps)
     {
         var undo = new List<IAsyncDisposable>();
         try
         {
-            // Of an earlier membership whose end was not clean: its log must not be taken for the new one's.
-            Forget();
+            // Remove leftovers of an earlier membership, so that its Raft log is not mistaken for the new one.
+            DeleteLocalState();
             return await steps(undo);
         }
         catch (Exception exception)
@@ -594,7 +591,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             _stateFile.Remove();
             foreach (var started in undo)
                 await started.DisposeAsync();
-            Forget();
+            DeleteLocalState();
             if (exception is PeerException or IOException or UnauthorizedAccessException or LogException
                 or GroupException)
                 throw ApiException.Unavailable(exception.Message);
@@ -602,10 +599,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private async Task<Turn> EnterAsync(CancellationToken ct)
+    private async Task<GateLock> EnterAsync(CancellationToken ct)
     {
         await _gate.WaitAsync(ct);
-        return new Turn(_gate);
+        return new GateLock(_gate);
     }
 
     private sealed record FirstManager(NodeIdentity Identity, AddressChoice Addresses, string Runtime)
@@ -613,7 +610,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         public string DataAddress { get; init; } = "";
     }
 
-    private readonly struct Turn(SemaphoreSlim gate) : IDisposable
+    private readonly struct GateLock(SemaphoreSlim gate) : IDisposable
     {
         public void Dispose() => gate.Release();
     }

@@ -12,12 +12,12 @@ namespace Orchestrator.Executable.Clustering;
 
 /// <summary>
 /// Renews a manager's certificate that has expired, or was issued under a wrong clock and is not valid yet. No node
-/// would accept it, so only the manager itself can. The CA's key is read from the log before the log is opened,
-/// because a group whose certificates are all invalid confirms no entry.
+/// would accept it, so the manager must renew it itself. The CA key is read from the log before Raft starts, because
+/// a group whose certificates are all invalid cannot commit any entry.
 /// </summary>
 internal static partial class ManagerCertificate
 {
-    /// <summary>Before the manager starts.</summary>
+    /// <summary>Call before the manager starts.</summary>
     /// <returns>true when the identity was replaced, and has to be stored</returns>
     /// <exception cref="LogException">the log cannot be used</exception>
     public static bool RenewInvalid(StoredNode node, LiveIdentity identity, HostContext context)

@@ -9,38 +9,37 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Lets a node follow its role: a manager's side runs beside its agent exactly while it should.</summary>
+/// <summary>Reconciles the node's role: starts or stops the manager that runs next to its agent.</summary>
 /// <param name="current">the node's membership; null while it has none</param>
 internal sealed partial class RoleLoop(
     HostContext context, StoredNodeFile stateFile, Func<RunningNode?> current, ILogger logger)
 {
-    /// <summary>A sign of a change may have been lost.</summary>
-    private static readonly TimeSpan LookPeriod = TimeSpan.FromSeconds(5);
+    /// <summary>A periodic resync, in case a change notification was lost.</summary>
+    private static readonly TimeSpan ResyncPeriod = TimeSpan.FromSeconds(5);
 
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
 
-    private readonly ManagerPromotion _duty = new(context, logger);
+    private readonly ManagerPromotion _promotion = new(context, logger);
     private readonly Signal _changed = new(context.Time);
-    private readonly Chance _chance = new();
+    private readonly Chance _random = new();
 
-    /// <summary>The manager that another host runs. Two with one identity could vote twice, or both lead.</summary>
+    /// <summary>Set if another host runs a manager with this id. Two could vote twice, or both lead.</summary>
     private string? _clonedNode;
 
-    /// <summary>The node's role may have changed.</summary>
+    /// <summary>Signals that the node's role may have changed.</summary>
     public void Look() => _changed.Set();
 
-    /// <summary>Until cancelled.</summary>
-    /// <param name="step">calls <see cref="StepAsync"/> in the node's turn</param>
+    /// <param name="step">calls <see cref="StepAsync"/> under the node's command lock</param>
     public async Task RunAsync(Func<CancellationToken, Task<bool>> step, CancellationToken ct)
     {
         for (var failures = 0; ;)
         {
             failures = await step(ct) ? 0 : failures + 1;
-            await _changed.WaitAsync(failures == 0 ? LookPeriod : Retry.Delay(failures, _chance.Next()), ct);
+            await _changed.WaitAsync(failures == 0 ? ResyncPeriod : Retry.Delay(failures, _random.Next()), ct);
         }
     }
 
-    /// <returns>false when the node could not become what it should be</returns>
+    /// <returns>false if the role change failed</returns>
     /// <param name="stopping">called before the node's manager is stopped</param>
     public async Task<bool> StepAsync(RunningNode node, Action stopping, CancellationToken ct)
     {
@@ -56,7 +55,7 @@ internal sealed partial class RoleLoop(
                     await StopManagingAsync(node);
                     break;
                 case RoleStep.ReplaceMember:
-                    await _duty.RequireQuorumAsync(node.Identity, node.Manager!.Role.Others, ct);
+                    await _promotion.RequireQuorumAsync(node.Identity, node.Manager!.Role.Others, ct);
                     stopping();
                     await DiscardLogAsync(node);
                     break;
@@ -64,7 +63,7 @@ internal sealed partial class RoleLoop(
             // A worker never locks. The log goes first, because its key would become readable.
             if (!node.State.Manager && !context.Seal.IsAt(""))
             {
-                _duty.Forget();
+                _promotion.Forget();
                 context.Seal.Remove();
             }
             return true;
@@ -77,7 +76,7 @@ internal sealed partial class RoleLoop(
         }
     }
 
-    /// <summary>Starts the manager's side of an earlier run again, if there was one and its log is there.</summary>
+    /// <summary>Restarts the manager of an earlier run, if there was one and its Raft log exists.</summary>
     /// <exception cref="OptionException">an address that is stored or set cannot be used</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
@@ -102,36 +101,36 @@ internal sealed partial class RoleLoop(
         }
         var setup = SetupOf(NodeSetup.AddressesOf(state, context.Options), state.Managers);
         var manager = await RunningManager.OpenAsync(setup, identity, context);
-        state = Located(state, manager);
+        state = StoreAddress(state, manager);
         if (manager.Role.IsAlone)
             await manager.Role.ReadyAsync();
         return (state, manager);
     }
 
-    /// <summary>Starts a manager's side that asks to be taken into the group by itself.</summary>
-    /// <param name="node">what was said when this host joined</param>
-    /// <exception cref="GroupException">no manager that leads answers</exception>
+    /// <summary>Starts a manager that requests to join the Raft group on its own.</summary>
+    /// <param name="node">the settings given when this host joined</param>
+    /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
     public async Task<(StoredNode State, RunningManager Manager)> BeginAsync(
         StoredNode node, LiveIdentity identity, ImmutableArray<string> managers, CancellationToken ct)
     {
-        var addresses = await _duty.FindAddressesAsync(node, managers, ct);
-        var manager = await _duty.BeginAsync(SetupOf(addresses, managers), identity, ct);
+        var addresses = await _promotion.FindAddressesAsync(node, managers, ct);
+        var manager = await _promotion.BeginAsync(SetupOf(addresses, managers), identity, ct);
         var state = NodeSetup.StateOf(identity.Current, addresses, manager.EndPoint, node.Runtime);
         state.Managers = [.. managers];
         state.DataAddress = node.DataAddress;
         return (state, manager);
     }
 
-    /// <param name="managers">known before there is an agent that knows more</param>
+    /// <param name="managers">the addresses to use until the agent is running</param>
     public ManagerOptions SetupOf(AddressChoice addresses, IReadOnlyList<string> managers) => new(addresses)
     {
         Managers = () => current()?.KnownManagers ?? managers, Removed = Look,
     };
 
-    /// <summary>Keeps where a manager is now; it tells the group itself.</summary>
-    private StoredNode Located(StoredNode state, RunningManager manager)
+    /// <summary>Stores a changed manager address. The manager reports it to the Raft group itself.</summary>
+    private StoredNode StoreAddress(StoredNode state, RunningManager manager)
     {
         if (state.AdvertiseAddress == manager.Address)
             return state;
@@ -144,9 +143,9 @@ internal sealed partial class RoleLoop(
 
     private async Task BecomeManagerAsync(RunningNode node, CancellationToken ct)
     {
-        // What an earlier time as a manager has left is nobody's any more.
+        // Discard stale data from an earlier period as a manager.
         if (!node.State.Manager)
-            _duty.Forget();
+            _promotion.Forget();
         var (state, manager) = await BeginAsync(node.State, node.Identity, node.KnownManagers, ct);
         try
         {
@@ -166,7 +165,7 @@ internal sealed partial class RoleLoop(
         var manager = node.Manager!;
         LogReplacing(logger, manager.Role.Node.Status.LostData);
         node.Become(node.State, null);
-        await _duty.EndAsync(manager);
+        await _promotion.EndAsync(manager);
         Look();
     }
 
@@ -178,7 +177,7 @@ internal sealed partial class RoleLoop(
         state.Managers = [.. node.KnownManagers];
         stateFile.Save(state);
         node.Become(state, null);
-        await _duty.EndAsync(manager);
+        await _promotion.EndAsync(manager);
     }
 
     [LoggerMessage(LogLevel.Warning,

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Under which address this host listens and is known in its cluster.</summary>
+/// <summary>This host's listen and advertise addresses.</summary>
 /// <param name="Listen">port 0 = any free one</param>
 /// <param name="Advertise">port 0 = the one it listens on</param>
 internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
@@ -12,11 +12,11 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     /// <param name="listen">as the user wrote it; empty = <paramref name="defaultListen"/></param>
     /// <param name="advertise">as the user wrote it: an address, address:port or interface; empty = the host's only
     /// address</param>
-    /// <exception cref="FormatException">an address is malformed, or the choice is the user's</exception>
+    /// <exception cref="FormatException">an address is malformed, or the user must specify one</exception>
     public static AddressChoice From(
         string listen, string advertise, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
     {
-        var listenOn = Listens(listen, defaultListen, host);
+        var listenOn = ResolveListen(listen, defaultListen, host);
         if (advertise.Length > 0)
             return new AddressChoice(listenOn, Resolve(advertise, listenOn.Port, host, "--advertise-addr"));
         if (!listenOn.Address.Equals(IPAddress.Any) && !listenOn.Address.Equals(IPAddress.IPv6Any))
@@ -26,9 +26,9 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
 
     /// <exception cref="FormatException"><paramref name="listen"/> is malformed</exception>
     public static void Check(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
-        Listens(listen, defaultListen, host);
+        ResolveListen(listen, defaultListen, host);
 
-    /// <summary>An address of this host alone: where other nodes send the traffic of networks.</summary>
+    /// <summary>Resolves the data path address: the local IP to which other nodes send overlay traffic.</summary>
     /// <param name="text">an address or an interface; empty = as the managers see this host</param>
     /// <exception cref="FormatException">this host has no such address</exception>
     public static string DataAddress(string text, IReadOnlyList<HostAddress> host)
@@ -44,14 +44,14 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
                 + string.Join(", ", host.Select(own => $"{own.Address} on {own.Interface}")));
     }
 
-    /// <summary>For a host that talks to the cluster already: the address that it does so with.</summary>
+    /// <summary>Advertises the source address that this host uses to reach the cluster.</summary>
     /// <param name="manager">another host of the cluster</param>
     /// <exception cref="FormatException"><paramref name="listen"/> is malformed</exception>
-    /// <exception cref="SocketException">there is no way from here to that manager</exception>
+    /// <exception cref="SocketException">there is no route to the manager</exception>
     public static AddressChoice Towards(
         IPEndPoint manager, string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
     {
-        var listenOn = Listens(listen, defaultListen, host);
+        var listenOn = ResolveListen(listen, defaultListen, host);
         if (!listenOn.Address.Equals(IPAddress.Any) && !listenOn.Address.Equals(IPAddress.IPv6Any))
             return new AddressChoice(listenOn, listenOn);
         return new AddressChoice(listenOn, new IPEndPoint(SourceOf(manager), listenOn.Port));
@@ -59,7 +59,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
 
     private static IPAddress SourceOf(IPEndPoint remote)
     {
-        // Connecting a datagram socket sends nothing: it asks the routes which address would be used.
+        // Connecting a datagram socket sends nothing; it only performs a route lookup.
         using var socket = new Socket(remote.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
         socket.Connect(remote);
         return ((IPEndPoint)socket.LocalEndPoint!).Address;
@@ -80,8 +80,8 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         }
     }
 
-    /// <summary>The docker client sends this when nobody said anything: the daemon's own setting is better.</summary>
-    public static bool IsSaid(string listen) => listen.Length > 0 && listen != $"0.0.0.0:{Defaults.ClusterPort}";
+    /// <summary>False for the docker CLI's default value, so that the daemon's own setting applies.</summary>
+    public static bool IsExplicit(string listen) => listen.Length > 0 && listen != $"0.0.0.0:{Defaults.ClusterPort}";
 
     /// <summary><c>ip:port</c> where others reach this host.</summary>
     /// <param name="listening">with the real port</param>
@@ -94,23 +94,23 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     public static IReadOnlyList<HostAddress> OfThisHost() =>
     [
         .. NetworkInterface.GetAllNetworkInterfaces()
-            .Where(card => card.OperationalStatus == OperationalStatus.Up)
-            .SelectMany(card => card.GetIPProperties().UnicastAddresses
-                .Select(unicast => new HostAddress(card.Name, unicast.Address)))
+            .Where(nic => nic.OperationalStatus == OperationalStatus.Up)
+            .SelectMany(nic => nic.GetIPProperties().UnicastAddresses
+                .Select(unicast => new HostAddress(nic.Name, unicast.Address)))
             .Where(address => !IPAddress.IsLoopback(address.Address) && !address.Address.IsIPv6LinkLocal)
             .OrderBy(address => address.Address.AddressFamily == AddressFamily.InterNetwork ? 0 : 1),
     ];
 
-    private static IPEndPoint Listens(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
+    private static IPEndPoint ResolveListen(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
     {
-        return IsSaid(listen) ? Resolve(listen, Defaults.ClusterPort, host, "--listen-addr") : defaultListen;
+        return IsExplicit(listen) ? Resolve(listen, Defaults.ClusterPort, host, "--listen-addr") : defaultListen;
     }
 
     private static IPEndPoint Resolve(string text, int defaultPort, IReadOnlyList<HostAddress> host, string flag)
     {
-        var card = host.FirstOrDefault(address => address.Interface == text);
-        if (card is not null)
-            return new IPEndPoint(card.Address, defaultPort);
+        var nic = host.FirstOrDefault(address => address.Interface == text);
+        if (nic is not null)
+            return new IPEndPoint(nic.Address, defaultPort);
         if (!IPEndPoint.TryParse(text, out var endPoint))
             throw new FormatException(
                 $"{flag} '{text}': expected IP, IP:PORT, or the name of a network interface that is up");

@@ -12,17 +12,17 @@ using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>The one port that hosts of the cluster talk to: TLS 1.3 with certificates on both sides, HTTP/2.</summary>
+/// <summary>The server on the cluster port: HTTP/2 over mutual TLS 1.3.</summary>
 internal sealed class ClusterServer : IAsyncDisposable
 {
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
-    private const int MostConnections = 20_000;
+    private const int MaxConnections = 20_000;
 
     private readonly WebApplication _application;
 
     private ClusterServer(WebApplication application) => _application = application;
 
-    /// <summary>Where it listens, with the real port.</summary>
+    /// <summary>The bound endpoint, with the actual port.</summary>
     public IPEndPoint EndPoint { get; private init; } = new(IPAddress.None, 0);
 
     /// <exception cref="IOException">the address cannot be listened on</exception>
@@ -33,7 +33,7 @@ internal sealed class ClusterServer : IAsyncDisposable
         ListenOptions? bound = null;
         var application = WebServer.Create(context.Logging, new ClusterAuthenticator(), kestrel =>
         {
-            kestrel.Limits.MaxConcurrentConnections = MostConnections;
+            kestrel.Limits.MaxConcurrentConnections = MaxConnections;
             kestrel.Listen(listen, options =>
             {
                 bound = options;

@@ -5,7 +5,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>The managers' group as this manager sees it, over its own connections.</summary>
+/// <summary>This manager's view of the Raft group, based on its own connections.</summary>
 internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IManagerGroup
 {
     private const string NotYet = "this manager has not tried to connect to that member yet";
@@ -24,13 +24,13 @@ internal sealed class LocalManagerGroup(RaftNode node, StateStore store) : IMana
     private static GroupMember Show(MemberStatus seen, Member member, StateSnapshot state)
     {
         var id = new NodeId(member.Node);
-        // The founder's member has no address while nobody else needs one; its row does.
+        // The first manager has no Raft address until a peer needs one, so use its node record.
         var address = member.Address.Length > 0 ? member.Address : state.Node(id)?.ManagerAddress ?? "";
         var link = Link(seen, member);
         return new GroupMember(id, address, member.Votes, link.IsReachable, link.Problem) { Format = link.Format };
     }
 
-    /// <summary>A member that lost data takes no part, reachable or not; only it knows.</summary>
+    /// <summary>A member that lost data does not participate even if reachable. Only that member knows.</summary>
     private static PeerStatus Link(MemberStatus seen, Member member) => member.Id == seen.Self
         ? new PeerStatus(member, seen.LastIndex, seen.LostData.Length == 0, seen.LostData) { Format = seen.Format }
         : seen.Peers.FirstOrDefault(peer => peer.Member.Id == member.Id)

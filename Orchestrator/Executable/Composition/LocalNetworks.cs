@@ -9,16 +9,16 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Asks this host's Docker engine about networks of its own.</summary>
+/// <summary>Manages the local-scope networks of this host's Docker engine.</summary>
 internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : ILocalNetworks, IDisposable
 {
     private const string Local = "local";
 
-    /// <summary>An engine that hangs makes no list of networks wait for long.</summary>
+    /// <summary>Short, so that a hung engine does not block network listing.</summary>
     public static readonly TimeSpan ListLimit = TimeSpan.FromSeconds(3);
 
-    /// <summary>Beyond that limit: a driver has something to do for it.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    /// <summary>Longer than the list timeout, because creating or removing involves a network driver.</summary>
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>For the first network the router and the driver have to start.</summary>
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
@@ -78,11 +78,11 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     public void Dispose() => engine.Dispose();
 
     private async Task<T> AskAsync<T>(
-        Func<Docker.DotNet.IDockerClient, CancellationToken, Task<T>> question, CancellationToken ct)
+        Func<Docker.DotNet.IDockerClient, CancellationToken, Task<T>> request, CancellationToken ct)
     {
         try
         {
-            return await engine.AskAsync(question, Patience, ct);
+            return await engine.AskAsync(request, ChangeTimeout, ct);
         }
         catch (RuntimeException e)
         {
@@ -92,7 +92,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         }
     }
 
-    /// <summary>Neither one that every engine has, nor one that stands for a network of a cluster.</summary>
+    /// <summary>Excludes the engine's predefined networks and those that back a cluster network.</summary>
     private static bool IsOwn(Engine.NetworkResponse network) => network.Scope == Local
         && !NodeNetworks.Has(network.Name)
         && network.Labels?.ContainsKey(LabelNames.ClusterId) != true;

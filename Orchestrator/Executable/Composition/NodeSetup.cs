@@ -7,16 +7,16 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>What has to be found out before this host can be a node.</summary>
+/// <summary>Determines the addresses, runtime and identity that this host needs to become a node.</summary>
 internal static class NodeSetup
 {
-    /// <exception cref="ApiException">an address is malformed, or the choice is the user's</exception>
+    /// <exception cref="ApiException">an address is malformed, or the user must specify one</exception>
     public static AddressChoice Choose(string listen, string advertise, HostContext context)
     {
         try
         {
-            var said = advertise.Length > 0 ? advertise : context.Options.Advertise;
-            return AddressChoice.From(listen, said, context.Options.Listen, AddressChoice.OfThisHost());
+            var requested = advertise.Length > 0 ? advertise : context.Options.Advertise;
+            return AddressChoice.From(listen, requested, context.Options.Listen, AddressChoice.OfThisHost());
         }
         catch (FormatException exception)
         {
@@ -37,7 +37,7 @@ internal static class NodeSetup
         }
     }
 
-    /// <summary>For a host that joins; null: the address is found out when it is needed.</summary>
+    /// <summary>For a joining host. Returns null if the address is to be detected later.</summary>
     /// <exception cref="ApiException">an address is malformed</exception>
     public static AddressChoice? ChooseLater(string listen, string advertise, HostContext context)
     {
@@ -54,7 +54,7 @@ internal static class NodeSetup
         }
     }
 
-    /// <exception cref="ApiException">the runtime that was asked for does not answer</exception>
+    /// <exception cref="ApiException">the requested runtime does not respond</exception>
     public static async Task<string> ChooseRuntimeAsync(HostContext context, CancellationToken ct)
     {
         try
@@ -68,7 +68,7 @@ internal static class NodeSetup
         }
     }
 
-    /// <summary>What is kept of a new manager.</summary>
+    /// <summary>The state to persist for a new manager.</summary>
     /// <param name="listening">with the real port</param>
     public static StoredNode StateOf(
         NodeIdentity identity, AddressChoice chosen, IPEndPoint listening, string runtime) => new()

@@ -15,17 +15,17 @@ using Orchestrator.NodeAgent.Traffic;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>What makes this host a node.</summary>
+/// <summary>The state and identity with which a node starts.</summary>
 /// <param name="Manager">running already; null for a worker</param>
 internal sealed record RunningNodeContext(StoredNode State, LiveIdentity Identity, RunningManager? Manager);
 
-/// <summary>What a node tells its host.</summary>
-/// <param name="Removed">the managers took the node out of the cluster</param>
-/// <param name="SaveIdentity">there is another certificate: keep it</param>
-/// <param name="IdentityChanged">it is in use now</param>
+/// <summary>Callbacks from a running node to the daemon.</summary>
+/// <param name="Removed">the managers removed the node from the cluster</param>
+/// <param name="SaveIdentity">persists a new certificate</param>
+/// <param name="IdentityChanged">the new certificate is in use</param>
 internal sealed record NodeEvents(Action Removed, Action<NodeIdentity> SaveIdentity, Action IdentityChanged);
 
-/// <summary>All that runs while this host is a node of a cluster. Stopping it stops no task.</summary>
+/// <summary>The components that run while this host is in a cluster. Disposing them leaves tasks running.</summary>
 internal sealed class RunningNode : IAsyncDisposable
 {
     private readonly LiveIdentity _identity;
@@ -60,7 +60,7 @@ internal sealed class RunningNode : IAsyncDisposable
     /// <summary><c>ip:port</c> of the managers that are known here.</summary>
     public ImmutableArray<string> KnownManagers => _agent.Managers;
 
-    /// <summary>What to do about this node's part in the managers' group.</summary>
+    /// <summary>The next step in reconciling this node's Raft membership.</summary>
     public RoleStep NextRoleStep() => new RoleDecision(
         Identity.Current.Role, _agent.WantedRole, Manager is not null, Manager is { Role.WasRemoved: true })
     {
@@ -137,7 +137,7 @@ internal sealed class RunningNode : IAsyncDisposable
         return membership;
     }
 
-    /// <summary>The cluster's networks as this host has them.</summary>
+    /// <summary>Creates this host's side of the cluster networks.</summary>
     public static NodeNetwork NetworkOf(StoredNode state, HostContext context)
     {
         var settings = new NodeNetworkSettings(
@@ -153,9 +153,9 @@ internal sealed class RunningNode : IAsyncDisposable
             context.Logging);
     }
 
-    /// <summary>Nothing of the cluster's networks stays on this host: it leaves, and its tasks are gone.</summary>
-    /// <exception cref="NetworkException">something is left</exception>
-    /// <exception cref="RuntimeException">the runtime does not answer</exception>
+    /// <summary>Removes all cluster networks from this host when it leaves, after its tasks are gone.</summary>
+    /// <exception cref="NetworkException">the removal was incomplete</exception>
+    /// <exception cref="RuntimeException">the runtime does not respond</exception>
     public async Task LeaveNetworksAsync(CancellationToken ct)
     {
         try
@@ -176,15 +176,15 @@ internal sealed class RunningNode : IAsyncDisposable
     /// <inheritdoc cref="NodeNetwork.ExamineAsync"/>
     public Task<NetworkFacts?> ExamineNetworksAsync(CancellationToken ct) => _network.ExamineAsync(ct);
 
-    /// <summary>Stops this node's tasks for good, because it leaves.</summary>
-    /// <exception cref="RuntimeException">the runtime does not answer</exception>
+    /// <summary>Permanently stops this node's tasks before it leaves.</summary>
+    /// <exception cref="RuntimeException">the runtime does not respond</exception>
     public Task StopTasksAsync(CancellationToken ct) => _agent.StopAllTasksAsync(ct);
 
-    /// <summary>The node stays after all, and its tasks come back.</summary>
+    /// <summary>Reconnects the agent after an aborted leave, so that its tasks start again.</summary>
     public void ResumeSessions() => _agent.ResumeSessions();
 
-    /// <summary>The node is a manager from now on, or a worker again; the agent goes on.</summary>
-    /// <param name="manager">belongs to the membership now; the one before is the caller's again</param>
+    /// <summary>Switches between manager and worker. The agent keeps running.</summary>
+    /// <param name="manager">now owned by this node; the caller takes ownership of the previous one</param>
     public void Become(StoredNode state, RunningManager? manager) => (_state, _manager) = (state, manager);
 
     public async ValueTask DisposeAsync()
@@ -199,7 +199,7 @@ internal sealed class RunningNode : IAsyncDisposable
             await manager.DisposeAsync();
     }
 
-    /// <summary>Of a worker that joined without an address: the one from which it reaches a manager.</summary>
+    /// <summary>For a worker without an advertise address: the source address of its route to a manager.</summary>
     private string? SourceAddress => field ??= KnownManagers.Select(AddressChoice.SourceTowards)
         .FirstOrDefault(address => address is not null);
 

@@ -9,7 +9,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Which runtime starts this host's tasks.</summary>
+/// <summary>Selects and creates the runtime for this host's tasks.</summary>
 internal static partial class RuntimeFactory
 {
     public const string Docker = "docker";
@@ -19,7 +19,7 @@ internal static partial class RuntimeFactory
     /// Decides once, when the host becomes a node: a later start must find the same tasks again, also when the engine
     /// comes up after the daemon.
     /// </summary>
-    /// <exception cref="RuntimeException">Docker was asked for and no engine answers</exception>
+    /// <exception cref="RuntimeException">Docker was requested but the engine does not respond</exception>
     public static async Task<string> ChooseAsync(HostContext context, CancellationToken ct)
     {
         if (context.Options.Runtime == RuntimeChoice.Process)
@@ -51,7 +51,7 @@ internal static partial class RuntimeFactory
         return new ProcessRuntime(options, context.Time, logger);
     }
 
-    /// <summary>Of the host's engine, whether there is one or not.</summary>
+    /// <summary>Does not require the engine to be running.</summary>
     public static LocalNetworks NetworksOf(HostContext context) => new(
         new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time)
         {

@@ -9,7 +9,7 @@ namespace Orchestrator.Executable.Configuration;
 
 public enum RuntimeChoice
 {
-    /// <summary>Docker when its engine answers at the start, else processes.</summary>
+    /// <summary>Docker if its engine responds at startup; otherwise plain processes.</summary>
     Auto,
     Docker,
     Process,
@@ -21,7 +21,7 @@ public enum LogFormat
     Json,
 }
 
-/// <summary>How this host's daemon runs. Nothing here is about the cluster: that comes with init and join.</summary>
+/// <summary>Host-level daemon settings. Cluster settings are passed to init and join instead.</summary>
 public sealed record DaemonOptions
 {
     public const string DefaultConfigurationFile = "/etc/swarmnet/swarmnet.json";
@@ -50,30 +50,30 @@ public sealed record DaemonOptions
     /// <summary>Addresses on which the API is served over TLS, with authentication.</summary>
     public ImmutableArray<IPEndPoint> TlsHosts { get; init; } = [];
 
-    /// <summary>Where metrics are served, and nothing else; null: on the API's own socket only.</summary>
+    /// <summary>A dedicated metrics listener; null serves metrics only on the API socket.</summary>
     public IPEndPoint? MetricsAddress { get; init; }
 
-    /// <summary>Where the page is served; null: on the usual port of the loopback, if it is free.</summary>
+    /// <summary>The web UI listener; null uses the default loopback port, if it is free.</summary>
     public IPEndPoint? PageAddress { get; init; }
 
     public bool ServesPage { get; init; } = true;
 
-    /// <summary>What browsers call the page, where a proxy stands before it; null: by its address.</summary>
+    /// <summary>The external URL of the web UI behind a reverse proxy; null uses the listener's address.</summary>
     public Uri? PageUrl { get; init; }
 
-    /// <summary>PEM file for programs that do not know the cluster's own CA; null: one is made.</summary>
+    /// <summary>The PEM certificate for clients that do not trust the cluster's CA; null: self-signed.</summary>
     public string? TlsCertificate { get; init; }
 
     public string? TlsKey { get; init; }
 
-    /// <summary>Where a manager takes the calls of services' hooks, and nothing else; null: nowhere.</summary>
+    /// <summary>A manager's dedicated listener for deploy webhooks; null disables it.</summary>
     public IPEndPoint? HookAddress { get; init; }
 
     /// <summary>Where managers listen for the cluster.</summary>
     public IPEndPoint Listen { get; init; } = new(IPAddress.Any, Defaults.ClusterPort);
 
     /// <summary>
-    /// Under what address the cluster knows this host: IP, IP:PORT or a network interface. Empty: as init and join say.
+    /// The advertise address: IP, IP:PORT or a network interface. If empty, the value from init or join applies.
     /// </summary>
     public string Advertise { get; init; } = "";
 
@@ -92,10 +92,10 @@ public sealed record DaemonOptions
 
     public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
 
-    /// <summary>CPU and memory that tasks do not get: for the host itself.</summary>
+    /// <summary>CPU and memory reserved for the host and unavailable to tasks.</summary>
     public NodeResources Reserve { get; init; } = new();
 
-    /// <summary>What this host has beside CPU and memory, and beside what a Docker engine says.</summary>
+    /// <summary>Resources other than CPU and memory, in addition to those that the Docker engine reports.</summary>
     public ImmutableArray<GenericResource> GenericResources { get; init; } = [];
 
     /// <summary>See <see cref="NodeAllowances"/>.</summary>
@@ -110,7 +110,7 @@ public sealed record DaemonOptions
     /// <summary>With less free disk space, unneeded images are removed.</summary>
     public FreeSpaceThreshold ImageGcFreeDisk { get; init; } = new(Percent: 15, Bytes: 10L << 30);
 
-    /// <summary>That a manager asks without TLS what a tag means; engines have a setting of their own.</summary>
+    /// <summary>Registries where a manager resolves tags without TLS. Engines have their own setting.</summary>
     public InsecureRegistries InsecureRegistries { get; init; } = new();
 
     /// <summary>As <see cref="LogLevels"/> reads it.</summary>
@@ -181,7 +181,7 @@ public sealed record DaemonOptions
         return options;
     }
 
-    /// <summary>The log of a manager on this host.</summary>
+    /// <summary>The Raft options for a manager on this host.</summary>
     internal RaftNodeOptions RaftOf(string directory, NodeId node, string address) => new()
     {
         Directory = directory,
@@ -193,7 +193,7 @@ public sealed record DaemonOptions
         KeptEntries = (RaftSnapshotEntries ?? RaftNodeOptions.DefaultSnapshotEntries) / 10,
     };
 
-    /// <summary>The two settings must fit together, also on a host that is not a manager yet.</summary>
+    /// <summary>Validates the heartbeat and election timeout together, even on a worker.</summary>
     private void CheckRaft()
     {
         try

@@ -1,6 +1,6 @@
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>Where the daemon keeps what, below its data directory.</summary>
+/// <summary>The layout of the daemon's data directory.</summary>
 internal sealed record DataPaths(string Root)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -18,10 +18,10 @@ internal sealed record DataPaths(string Root)
     /// <summary>Kept when the node leaves its cluster.</summary>
     public string Audit => Path.Combine(Root, "audit");
 
-    /// <summary>There while the host has anything of the cluster's networks.</summary>
+    /// <summary>Exists while the host has any cluster network state.</summary>
     public string Networks => Path.Combine(Root, "network");
 
-    /// <summary>For browsers, with its key; there when one was made.</summary>
+    /// <summary>The self-signed HTTPS certificate and its key, if one was generated.</summary>
     public string WebCertificate => Path.Combine(Root, "web-certificate.pem");
 
     /// <summary>Exists while autolock is on.</summary>
@@ -40,8 +40,8 @@ internal sealed record DataPaths(string Root)
         return path;
     }
 
-    /// <summary>Removes what a membership leaves but the identity, which its own directory forgets.</summary>
-    public void ForgetMembership()
+    /// <summary>Deletes the membership's data, except the identity, which is deleted separately.</summary>
+    public void DeleteMembership()
     {
         foreach (var path in new[] { History, Log, Agent })
             if (Directory.Exists(path))

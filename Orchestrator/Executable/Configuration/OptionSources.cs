@@ -11,7 +11,7 @@ public sealed record OptionSources(
     Func<string, string?> Environment,
     IReadOnlyDictionary<string, string[]> File)
 {
-    /// <summary>The value and where it came from, for error messages; null when nobody set it.</summary>
+    /// <summary>The value and its source, for error messages; null if unset.</summary>
     public Setting? Find(string name)
     {
         if (Flags.TryGetValue(name, out var given) && given.Length > 0)
@@ -44,7 +44,7 @@ public sealed record OptionSources(
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {
-            throw new OptionException($"{path} is not valid JSON: {exception.Message}"); // the latter: half a character
+            throw new OptionException($"{path} is not valid JSON: {exception.Message}"); // includes lone surrogates
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -79,5 +79,5 @@ public sealed record OptionSources(
 /// <summary>A setting's values, and its name where the user wrote it.</summary>
 public sealed record Setting(ImmutableArray<string> Values, string Source);
 
-/// <summary>A setting cannot be used; the message says which, where and why.</summary>
+/// <summary>A setting is invalid. The message names the setting, its source and the reason.</summary>
 public sealed class OptionException(string message) : Exception(message);

@@ -4,28 +4,26 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>
-/// How each kind of setting is written. A <see cref="FormatException"/> says what is wrong with a value.
-/// </summary>
+/// <summary>Parses setting values. An invalid value throws a <see cref="FormatException"/>.</summary>
 internal static class OptionValues
 {
     private const string UnixScheme = "unix://";
-    private const int LongestUnixPath = 107;
+    private const int MaxUnixPath = 107;
     private const int MetricsPort = 9323;
     private const int HookPort = 9324;
 
-    /// <summary>Instead of an address.</summary>
+    /// <summary>The value that disables a listener.</summary>
     public const string Nowhere = "none";
 
-    private const int LongestHostname = 253;
-    private const int FewestSnapshotEntries = 100;
-    private const int MostSnapshotEntries = 1_000_000;
+    private const int MaxHostname = 253;
+    private const int MinSnapshotEntries = 100;
+    private const int MaxSnapshotEntries = 1_000_000;
 
     public static string UnixPath(string text)
     {
         var path = text.StartsWith(UnixScheme, StringComparison.Ordinal) ? text[UnixScheme.Length..] : text;
-        if (path.Length is 0 or > LongestUnixPath)
-            throw new FormatException($"a Unix socket path must have 1 to {LongestUnixPath} characters");
+        if (path.Length is 0 or > MaxUnixPath)
+            throw new FormatException($"a Unix socket path must have 1 to {MaxUnixPath} characters");
         return path;
     }
 
@@ -54,7 +52,7 @@ internal static class OptionValues
     /// <summary>As <see cref="EndPoint(string)"/>, with the port that is usual for Docker's metrics.</summary>
     public static IPEndPoint MetricsEndPoint(string text) => EndPoint(text, MetricsPort);
 
-    /// <summary>As <see cref="EndPoint(string)"/>, with the page's port; null for <see cref="Nowhere"/>.</summary>
+    /// <summary>As <see cref="EndPoint(string)"/>, with the web UI port; null for <see cref="Nowhere"/>.</summary>
     public static IPEndPoint? PageEndPoint(string text) => text == Nowhere ? null
         : IPEndPoint.TryParse(text, out _) ? EndPoint(text, Defaults.PagePort)
         : throw new FormatException($"expected an IP address, IP:PORT, or {Nowhere}");
@@ -66,24 +64,24 @@ internal static class OptionValues
             ? address
             : throw new FormatException("expected an HTTP or HTTPS URL, such as https://swarm.example.com");
 
-    /// <summary>As <see cref="EndPoint(string)"/>, with a port of its own.</summary>
+    /// <summary>As <see cref="EndPoint(string)"/>, with the deploy webhook port.</summary>
     public static IPEndPoint HookEndPoint(string text) => EndPoint(text, HookPort);
 
-    private static IPEndPoint EndPoint(string text, int usualPort)
+    private static IPEndPoint EndPoint(string text, int defaultPort)
     {
         if (!IPEndPoint.TryParse(text, out var endPoint))
             throw new FormatException("expected an IP address, or IP:PORT");
         var hasPort = text.EndsWith($":{endPoint.Port}", StringComparison.Ordinal)
             && !(endPoint.AddressFamily == System.Net.Sockets.AddressFamily.InterNetworkV6 && !text.StartsWith('['));
-        return hasPort ? endPoint : new IPEndPoint(endPoint.Address, usualPort);
+        return hasPort ? endPoint : new IPEndPoint(endPoint.Address, defaultPort);
     }
 
     public static string Hostname(string text) =>
-        text.Length is > 0 and <= LongestHostname
+        text.Length is > 0 and <= MaxHostname
             && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.' or '_')
             ? text
             : throw new FormatException(
-                $"a hostname must consist of 1 to {LongestHostname} letters, digits, '-', '.' and '_'");
+                $"a hostname must consist of 1 to {MaxHostname} letters, digits, '-', '.' and '_'");
 
     public static KeyValuePair<string, string> Label(string text)
     {
@@ -104,13 +102,13 @@ internal static class OptionValues
     public static TimeSpan? Duration(string text) =>
         TimeSpan.FromMicroseconds(DurationSyntax.ParseNanoseconds(text) / 1000);
 
-    /// <summary>A snapshot costs as much as the whole state: not after every few changes, nor never.</summary>
+    /// <summary>Bounded: a snapshot writes the whole state, but the log must be compacted eventually.</summary>
     public static int? SnapshotEntries(string text) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var entries)
-            && entries is >= FewestSnapshotEntries and <= MostSnapshotEntries
+            && entries is >= MinSnapshotEntries and <= MaxSnapshotEntries
             ? entries
             : throw new FormatException(
-                $"expected a whole number from {FewestSnapshotEntries} to {MostSnapshotEntries}");
+                $"expected a whole number from {MinSnapshotEntries} to {MaxSnapshotEntries}");
 
     public static T OneOf<T>(string text) where T : struct, Enum =>
         Enum.TryParse<T>(text, ignoreCase: true, out var value) && !char.IsAsciiDigit(text[0])

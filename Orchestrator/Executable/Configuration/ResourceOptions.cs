@@ -2,13 +2,11 @@ using System.Globalization;
 
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>
-/// How settings about a host's resources are written. A <see cref="FormatException"/> says what is wrong with a value.
-/// </summary>
+/// <summary>Parses the host's resource settings. An invalid value throws a <see cref="FormatException"/>.</summary>
 internal static class ResourceOptions
 {
-    private const int LongestKind = 63;
-    private const int MostGeneric = 256;
+    private const int MaxLength = 63;
+    private const int MaxGeneric = 256;
 
     /// <summary><c>cpu=0.5</c>, <c>memory=512m</c>, or both with a comma.</summary>
     public static NodeResources Reserve(string text) => Sum(CsvFields.ParsePairs(text).Select(pair => pair switch
@@ -24,12 +22,12 @@ internal static class ResourceOptions
             NanoCpus = Plus(sum.NanoCpus, part.NanoCpus), MemoryBytes = Plus(sum.MemoryBytes, part.MemoryBytes),
         });
 
-    /// <exception cref="OptionException">too many, or a kind that is counted and named</exception>
+    /// <exception cref="OptionException">too many resources, or a kind with both a count and named units</exception>
     public static ImmutableArray<GenericResource> Checked(IEnumerable<GenericResource> resources)
     {
         ImmutableArray<GenericResource> all = [.. resources.Distinct()];
-        if (all.Length > MostGeneric)
-            throw new OptionException($"--generic-resource: {all.Length} resources exceed the limit of {MostGeneric}");
+        if (all.Length > MaxGeneric)
+            throw new OptionException($"--generic-resource: {all.Length} resources exceed the limit of {MaxGeneric}");
         if (all.GroupBy(resource => resource.Kind)
             .FirstOrDefault(kind => kind.Select(unit => unit.Unit.Length > 0).Distinct().Count() > 1) is { } mixed)
             throw new OptionException(
@@ -39,21 +37,19 @@ internal static class ResourceOptions
 
     private static long Plus(long one, long other) => one > long.MaxValue - other ? long.MaxValue : one + other;
 
-    /// <summary>
-    /// <c>ssd=3</c>: three of a kind; <c>gpu=uuid1</c>: one that has a name; <c>tty=/dev/ttyS0</c>: a device.
-    /// </summary>
+    /// <summary>A count (<c>ssd=3</c>), a named unit (<c>gpu=uuid1</c>) or a device (<c>tty=/dev/ttyS0</c>).</summary>
     public static GenericResource Generic(string text)
     {
         var at = text.IndexOf('=', StringComparison.Ordinal);
         var (kind, value) = at < 0 ? (text, "") : (text[..at], text[(at + 1)..]);
         if (!IsWord(kind) || !(IsWord(value) || (DevicePath.Is(value) && IsWord(value.Replace('/', '-')))))
             throw new FormatException("expected KIND=NUMBER, KIND=NAME or KIND=DEVICE, such as ssd=3, gpu=uuid1 or "
-                + $"tty=/dev/ttyS0; each part may have up to {LongestKind} letters, digits and the characters -_.:");
+                + $"tty=/dev/ttyS0; each part may have up to {MaxLength} letters, digits and the characters -_.:");
         return long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
             ? new GenericResource { Kind = kind, Count = count }
             : new GenericResource { Kind = kind, Unit = value };
     }
 
-    private static bool IsWord(string text) => text.Length is > 0 and <= LongestKind
+    private static bool IsWord(string text) => text.Length is > 0 and <= MaxLength
         && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or ':');
 }

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.Executable.Configuration;
 
 /// <summary>
-/// That this host belongs to a cluster, and how. Written last when it joins and removed first when it leaves.
+/// This host's persisted cluster membership. Written last when the host joins and removed first when it leaves.
 /// </summary>
 public sealed class StoredNode
 {
@@ -22,18 +22,18 @@ public sealed class StoredNode
     /// <summary><c>ip:port</c> a manager listens on.</summary>
     public string ListenAddress { get; set; } = "";
 
-    /// <summary><c>ip:port</c> other nodes reach this one under.</summary>
+    /// <summary>The <c>ip:port</c> at which other nodes reach this node.</summary>
     public string AdvertiseAddress { get; set; } = "";
 
     /// <summary>
-    /// IP address of this host for the traffic of networks; empty: the one that the managers see it under.
+    /// This host's IP address for overlay traffic; if empty, the address that the managers observe.
     /// </summary>
     public string DataAddress { get; set; } = "";
 
-    /// <summary><c>docker</c> or <c>process</c>: what started this host's tasks.</summary>
+    /// <summary>The runtime of this host's tasks: <c>docker</c> or <c>process</c>.</summary>
     public string Runtime { get; set; } = "";
 
-    /// <summary>Managers known when this host joined, or became what it is, <c>ip:port</c>.</summary>
+    /// <summary>The <c>ip:port</c> of the managers known when this host joined or last changed its role.</summary>
     public IReadOnlyList<string> Managers { get; set; } = [];
 
     public StoredNode Copy() => (StoredNode)MemberwiseClone();
@@ -43,7 +43,7 @@ public sealed class StoredNode
 [JsonSerializable(typeof(StoredNode))]
 internal sealed partial class StoredNodeJson : JsonSerializerContext;
 
-/// <summary>Keeps <see cref="StoredNode"/> in the data directory, durably and all at once.</summary>
+/// <summary>Persists <see cref="StoredNode"/> in the data directory, durably and atomically.</summary>
 public sealed class StoredNodeFile(string dataDirectory)
 {
     private readonly string _path = Path.Combine(dataDirectory, "node.json");

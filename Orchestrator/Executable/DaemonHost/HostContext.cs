@@ -7,7 +7,7 @@ using Orchestrator.Executable.Configuration;
 
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>What every part of the daemon gets from the process: settings, clock, log, chance.</summary>
+/// <summary>Process-wide dependencies of the daemon: settings, clock, logging and randomness.</summary>
 internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILoggerFactory Logging)
 {
     public LogLevels LogLevels { get; init; } = new();
@@ -26,9 +26,7 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
 
     public DateTimeOffset Now => Time.GetUtcNow();
 
-    /// <summary>
-    /// Set once when something failed that the daemon cannot go on without; it ends then, and says so by its exit code.
-    /// </summary>
+    /// <summary>Set once on a fatal error. The daemon then exits with a nonzero code.</summary>
     public TaskCompletionSource<Exception> Fatal { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private static DiskSeal SealOf(DataPaths paths) => new(paths.Autolock, paths.SecretFiles);

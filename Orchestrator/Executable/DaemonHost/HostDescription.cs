@@ -5,7 +5,7 @@ using Orchestrator.Executable.Configuration;
 
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>What is known of this host without asking anyone.</summary>
+/// <summary>Describes this host without querying the runtime or the cluster.</summary>
 internal static class HostDescription
 {
     private const long KiB = 1024;
@@ -29,7 +29,7 @@ internal static class HostDescription
         Labels = [.. options.EngineLabels.Select(label => $"{label.Key}={label.Value}")],
     };
 
-    /// <summary>Adds what the runtime says of itself.</summary>
+    /// <summary>Adds the information that the runtime reports.</summary>
     public static LocalEngine With(this LocalEngine engine, NodeDescription runtime) => engine with
     {
         Runtime = runtime.Runtime,

@@ -1,23 +1,23 @@
 namespace Orchestrator.Executable.DaemonHost;
 
-/// <summary>Finds a place for what must reach no disk.</summary>
+/// <summary>Finds a memory-backed directory for data that must never be written to disk.</summary>
 internal static class HostMemory
 {
     /// <summary>
     /// The second is for containers whose <c>/run</c> is on a disk, and for daemons that are not root.
     /// </summary>
-    private static readonly ImmutableArray<string> Places =
+    private static readonly ImmutableArray<string> Candidates =
         Environment.IsPrivilegedProcess ? ["/run/swarmnet", "/dev/shm"] : ["/dev/shm"];
 
-    /// <param name="dataDirectory">of the daemon: several of a machine do not meet</param>
-    /// <returns>path of a folder, which need not be there yet; empty when this host has no place for it</returns>
-    public static string Find(string dataDirectory) => Places.Where(IsInMemory)
+    /// <param name="dataDirectory">keeps the directories of several daemons on one machine separate</param>
+    /// <returns>a path that may not exist yet; empty if this host has no suitable file system</returns>
+    public static string Find(string dataDirectory) => Candidates.Where(IsInMemory)
         .Select(place => Path.Combine(place, $"swarmnet-files-{StableHash.Of(dataDirectory):x16}"))
         .FirstOrDefault() ?? "";
 
     private static bool IsInMemory(string place)
     {
-        var there = Directory.Exists(place) ? place : Path.GetDirectoryName(place)!;
-        return Directory.Exists(there) && new DriveInfo(there).DriveFormat is "tmpfs" or "ramfs";
+        var existing = Directory.Exists(place) ? place : Path.GetDirectoryName(place)!;
+        return Directory.Exists(existing) && new DriveInfo(existing).DriveFormat is "tmpfs" or "ramfs";
     }
 }

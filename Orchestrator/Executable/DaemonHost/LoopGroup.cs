@@ -4,12 +4,12 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.Executable.DaemonHost;
 
 /// <summary>
-/// Owns background loops that live and die together. A loop that ends with an error, or ends at all before it was asked
-/// to, ends the daemon: nobody overlooks it.
+/// Supervises background loops with a shared lifetime. A loop that fails or exits before cancellation stops the
+/// daemon, so that the failure cannot go unnoticed.
 /// </summary>
 internal sealed partial class LoopGroup(HostContext context, ILogger logger) : IAsyncDisposable
 {
-    /// <summary>How long a stop waits for a loop that does not listen.</summary>
+    /// <summary>How long shutdown waits for a loop that ignores cancellation.</summary>
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(4);
 
     private readonly CancellationTokenSource _stopping = new();
@@ -17,7 +17,7 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
 
     public void Start(string name, Func<CancellationToken, Task> loop) => _loops.Add(WatchAsync(name, loop));
 
-    /// <summary>Owns work that has an end.</summary>
+    /// <summary>Starts work that is allowed to complete.</summary>
     public void StartOnce(string name, Func<CancellationToken, Task> work) => Start(name, async ct =>
     {
         await work(ct);
@@ -40,7 +40,7 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
 
     private async Task WatchAsync(string name, Func<CancellationToken, Task> loop)
     {
-        Activity.Current = null; // what a loop does is no part of the request that began it
+        Activity.Current = null; // the loop is not part of the trace of the request that started it
         try
         {
             // Off the caller's thread from the start: a loop may work long before it first waits.
@@ -51,11 +51,11 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
         {
-            // The end that was asked for.
+            // Normal shutdown.
         }
         catch (ProposalException exception) when (exception.Failure == ProposalFailure.ShuttingDown)
         {
-            // The log has ended, and its own loop says why: that is the reason people have to read.
+            // Raft has shut down, and its own loop logs the root cause.
             LogWithoutLog(logger, name);
         }
         catch (Exception exception)

@@ -6,18 +6,15 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.Executable.DaemonHost;
 
 /// <summary>
-/// Tells systemd how the daemon is: one datagram a message, as <c>sd_notify(3)</c> describes. Does nothing when systemd
-/// did not start it. A message that cannot be sent is logged and forgotten: the daemon's work does not depend on its
-/// watcher.
+/// Reports the daemon's state to systemd with <c>sd_notify(3)</c> datagrams. Does nothing if systemd did not start the
+/// daemon. A failed send is only logged, because the daemon's work does not depend on it.
 /// </summary>
-/// <param name="socketPath"><c>NOTIFY_SOCKET</c>: a path, or <c>@name</c> in the abstract namespace; null or empty =
-/// nobody listens</param>
+/// <param name="socketPath"><c>NOTIFY_SOCKET</c>: a path or an abstract <c>@name</c>; null or empty disables it</param>
 /// <param name="watchdogPeriod"><c>WATCHDOG_USEC</c>; zero = no watchdog</param>
 public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdogPeriod, TimeProvider time, ILogger log)
 {
-    private const int LongestStatus = 512;
+    private const int MaxStatusLength = 512;
 
-    /// <summary>As systemd set the environment of this process.</summary>
     public static SystemdNotifier FromEnvironment(TimeProvider time, ILogger log) => new(
         Environment.GetEnvironmentVariable("NOTIFY_SOCKET"),
         WatchdogPeriod(
@@ -35,8 +32,8 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
     public void Stopping() => Send("STOPPING=1");
 
     /// <summary>
-    /// Beats at half of the watchdog's period for as long as the probe is true: systemd restarts a daemon that lives
-    /// but no longer works. Ends at once when there is no watchdog, else by cancellation.
+    /// Sends a heartbeat every half watchdog period while healthy, so that systemd restarts a daemon that runs but
+    /// no longer works. Returns immediately without a watchdog; otherwise runs until cancelled.
     /// </summary>
     public async Task RunWatchdogAsync(Func<bool> isHealthy, CancellationToken ct)
     {
@@ -84,11 +81,11 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
         }
     }
 
-    /// <summary>A line end would begin another message.</summary>
+    /// <summary>Removes line breaks, which would start another message.</summary>
     private static string Line(string text)
     {
         var line = text.ReplaceLineEndings(" ");
-        return line.Length <= LongestStatus ? line : line[..LongestStatus];
+        return line.Length <= MaxStatusLength ? line : line[..MaxStatusLength];
     }
 
     [LoggerMessage(LogLevel.Warning, "Cannot send {Message} to systemd: {Reason}")]

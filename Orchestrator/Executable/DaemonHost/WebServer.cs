@@ -20,7 +20,7 @@ namespace Orchestrator.Executable.DaemonHost;
 /// <summary>A bare Kestrel: no configuration files, no environment, no signal handlers of its own.</summary>
 internal static class WebServer
 {
-    /// <summary>Followed logs and events hold one each.</summary>
+    /// <summary>Each log or event stream holds one connection.</summary>
     private const long MaxConnections = 2000;
 
     /// <summary>Bytes of a request that are read ahead of its handler.</summary>
@@ -39,7 +39,7 @@ internal static class WebServer
         {
             options.AddServerHeader = false;
             options.AllowSynchronousIO = false;
-            // Log and session streams are silent for as long as there is nothing to say.
+            // Log and session streams may be idle indefinitely.
             options.Limits.MinResponseDataRate = null;
             options.Limits.MinRequestBodyDataRate = null;
             listen(options);
@@ -65,9 +65,7 @@ internal static class WebServer
         limits.MinRequestBodyDataRate = new MinDataRate(bytesPerSecond: 32 * 1024, TimeSpan.FromSeconds(10));
     }
 
-    /// <summary>
-    /// For browsers and others that know nothing of the cluster. They send secrets: plain on the loopback, else by TLS.
-    /// </summary>
+    /// <summary>For external clients that send credentials: plain HTTP on loopback, otherwise TLS.</summary>
     public static void ListenForSecrets(
         this KestrelServerOptions kestrel, IPEndPoint address, WebCertificate certificate) =>
         kestrel.Listen(address, listen =>
@@ -84,8 +82,8 @@ internal static class WebServer
             }
         });
 
-    /// <param name="what">is not possible, when the address cannot be listened on: <c>--ui-addr: cannot …</c></param>
-    /// <exception cref="OptionException">it cannot; nothing is left of the application</exception>
+    /// <param name="what">the prefix of the error message, such as <c>--ui-addr: cannot …</c></param>
+    /// <exception cref="OptionException">listening failed; the application has been disposed</exception>
     public static async Task StartAsync(this WebApplication application, string what)
     {
         try
@@ -99,8 +97,8 @@ internal static class WebServer
         }
     }
 
-    /// <summary>Where others reach it, with a slash at the end. Nobody can call all addresses at once.</summary>
-    /// <param name="hostname">stands for all of them</param>
+    /// <summary>The URL for clients, with a trailing slash.</summary>
+    /// <param name="hostname">replaces a wildcard listen address</param>
     public static string AddressOf(WebApplication application, string hostname)
     {
         var listens = new Uri(application.Urls.First());

@@ -3,11 +3,11 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Doctor;
 
-/// <summary>Finds out how the disk below a directory is, also by writing to it.</summary>
-/// <param name="openDisk">throws <see cref="LogException"/> when it cannot be trusted</param>
+/// <summary>Measures the free space and flush latency of a directory's disk, using test writes.</summary>
+/// <param name="openDisk">throws <see cref="LogException"/> if the disk is unsafe to use</param>
 internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
 {
-    /// <summary>For all writes together; a disk that takes longer does not answer.</summary>
+    /// <summary>The total for all writes. A slower disk is reported as unresponsive.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
@@ -32,7 +32,7 @@ internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
         }
     }
 
-    /// <summary>One at a time, however many ask: a disk that hangs keeps one thread, not one for each.</summary>
+    /// <summary>Concurrent callers share one measurement, so that a hung disk blocks only one thread.</summary>
     private Task<TimeSpan> Measuring(string directory)
     {
         lock (_gate)

@@ -14,11 +14,11 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Executable.Doctor;
 
-/// <summary>Finds out what a diagnosis is made of. Changes nothing but a small file that goes again.</summary>
-/// <param name="openDisk">throws <see cref="LogException"/> when it cannot be trusted</param>
+/// <summary>Collects the host facts for a diagnosis. Its only side effect is a small temporary file.</summary>
+/// <param name="openDisk">throws <see cref="LogException"/> if the disk is unsafe to use</param>
 internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
 {
-    /// <summary>Other nodes are asked up to six times.</summary>
+    /// <summary>Allows for up to six probes of other nodes.</summary>
     private static readonly TimeSpan NetworkLimit = TimeSpan.FromSeconds(20);
 
     private readonly DiskProbe _disk = new(openDisk, context.Time);
@@ -110,7 +110,7 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         : Directory.Exists("/sys/fs/cgroup/memory") ? 1
         : 0;
 
-    /// <summary>The third column of its line is the limit that counts.</summary>
+    /// <summary>The effective (soft) limit on open files.</summary>
     private static long? OpenFiles()
     {
         var line = File.ReadLines("/proc/self/limits")

@@ -21,13 +21,13 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary>The daemon from its start to its end.</summary>
+/// <summary>Starts, runs and stops the daemon's components.</summary>
 internal sealed partial class Daemon(HostContext context)
 {
     private readonly ILogger _logger = context.Logging.For("Hosting.Daemon");
 
     /// <summary>Serves until SIGTERM or SIGINT. Tasks outlive it.</summary>
-    /// <returns>0 when it was asked to end, 1 when it had to</returns>
+    /// <returns>0 after a requested shutdown, 1 after a failure</returns>
     public async Task<int> RunAsync(CancellationToken ct)
     {
         IdleMemory.LimitMallocArenas();
@@ -61,7 +61,7 @@ internal sealed partial class Daemon(HostContext context)
     private async Task ServeAsync(HostContext context, CancellationToken stop)
     {
         var directory = DataPaths.Create(context.Options.DataDirectory);
-        using var onlyOne = DirectoryLock.Acquire(directory);
+        using var directoryLock = DirectoryLock.Acquire(directory);
         await using var plugins = new PluginHost(
             new(context.Options.PluginDirectory, new DataPaths(directory).PluginSockets, context.Options.Hostname),
             context.Time, context.Logging.For("Plugins.PluginHost"));
@@ -80,7 +80,7 @@ internal sealed partial class Daemon(HostContext context)
         await using var metrics = await MetricsServer.StartAsync(context, node.Api);
         using var certificate = CertificateOf(directory);
         await using var remote = await TlsApiServer.StartAsync(context, node.Api, certificate);
-        await using var page = await WebUiServer.StartAsync(context, node.Api, certificate);
+        await using var webUi = await WebUiServer.StartAsync(context, node.Api, certificate);
         await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
         await using var discovery = NodeDiscovery.Start(node, context);
         await using var loops = new LoopGroup(context, _logger);
@@ -99,7 +99,7 @@ internal sealed partial class Daemon(HostContext context)
             loops.Start("telemetry", token => TelemetryExport.RunAsync(context, node.Api, token));
         var systemd = SystemdNotifier.FromEnvironment(context.Time, _logger);
         using var watchdog = new CancellationTokenSource();
-        var beating = systemd.RunWatchdogAsync(() => !context.Fatal.Task.IsCompleted, watchdog.Token);
+        var heartbeats = systemd.RunWatchdogAsync(() => !context.Fatal.Task.IsCompleted, watchdog.Token);
         systemd.Ready($"serving {context.Options.SocketPath}");
         if (systemd.IsSupervised)
             loops.StartOnce("shutdown unit", token => ShutdownUnit.StartAsync(context, _logger, token));
@@ -110,7 +110,7 @@ internal sealed partial class Daemon(HostContext context)
         systemd.Stopping();
         node.Api.EndStreams();
         await watchdog.CancelAsync();
-        await beating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await heartbeats.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task PrepareForExitAsync(Agent agent)
@@ -126,12 +126,12 @@ internal sealed partial class Daemon(HostContext context)
         }
     }
 
-    /// <summary>For programs that know nothing of the cluster.</summary>
+    /// <summary>The HTTPS certificate for clients that do not trust the cluster's CA.</summary>
     private WebCertificate CertificateOf(string directory)
     {
         var options = context.Options;
         if (options is not { TlsCertificate: { } path, TlsKey: { } key })
-            return WebCertificate.OfOurOwn(
+            return WebCertificate.SelfSigned(
                 new DataPaths(directory).WebCertificate, options.Hostname, context.Time, _logger, context.Seal);
         try
         {

@@ -6,7 +6,7 @@ using Orchestrator.Executable.DaemonHost;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary><c>swarmnet daemon</c>: its flags, and the way from there to a running daemon.</summary>
+/// <summary><c>swarmnet daemon</c>: parses the flags and starts the daemon.</summary>
 internal static class DaemonCommand
 {
     public static Command Create()
@@ -127,7 +127,7 @@ internal static class DaemonCommand
         }
     }
 
-    /// <exception cref="OptionException">the daemon would not start with them</exception>
+    /// <exception cref="OptionException">the settings are invalid</exception>
     public static DaemonOptions Read(Dictionary<string, string[]> flags, string? configuration)
     {
         if (configuration is not null && !File.Exists(configuration))

@@ -7,7 +7,7 @@ using Orchestrator.Executable.Metrics;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary>The daemon's log: standard error, one line an event, for people or for machines.</summary>
+/// <summary>Logs to standard error, one line per event, as text or JSON.</summary>
 public static class HostLogging
 {
     /// <param name="levels">may change while the log is in use</param>
@@ -15,7 +15,7 @@ public static class HostLogging
     {
         builder.SetMinimumLevel(LogLevel.Trace);
         builder.AddFilter(levels.Allows);
-        // Says with a stack trace what the daemon says in a sentence.
+        // This category repeats the daemon's own error messages with a stack trace.
         builder.AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
         if (options.LogFormat == LogFormat.Json)
             builder.AddJsonConsole(options => options.UseUtcTimestamp = true);
@@ -32,12 +32,11 @@ public static class HostLogging
         TelemetryExport.AddTo(builder, options);
     });
 
-    /// <summary>Writes what is left. Standard error, which comes first, gets all; a collector that hangs does not.
-    /// </summary>
+    /// <summary>Flushes the logs: standard error first and completely, then the collector with a timeout.</summary>
     public static void End(ILoggerFactory logging)
     {
         var ending = new Thread(logging.Dispose) { IsBackground = true };
         ending.Start();
-        ending.Join(TelemetryExport.LastWord);
+        ending.Join(TelemetryExport.FlushTimeout);
     }
 }

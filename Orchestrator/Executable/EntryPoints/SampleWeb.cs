@@ -7,15 +7,14 @@ using System.Text;
 namespace Orchestrator.Executable.EntryPoints;
 
 /// <summary>
-/// <c>swarmnet sample web [--port N]</c>: a web server to try a cluster with that needs no image and no registry. It
-/// says which task answered. Plain sockets: it is up in a moment and takes little memory, so that hundreds fit on a
-/// small host.
+/// <c>swarmnet sample web [--port N]</c>: a demo web server that needs no image and responds with its task's name.
+/// It uses plain sockets to start fast and use little memory, so that hundreds fit on a small host.
 /// </summary>
 public static class SampleWeb
 {
     private const int DefaultPort = 8080;
-    private const int LongestRequest = 16 << 10;
-    private const int MostConnections = 1024;
+    private const int MaxRequestBytes = 16 << 10;
+    private const int MaxConnections = 1024;
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Serves until SIGTERM or SIGINT; then the exit code is 0.</summary>
@@ -58,24 +57,24 @@ public static class SampleWeb
         await output.WriteLineAsync($"listening on http://0.0.0.0:{bound}");
         await output.FlushAsync(ct);
 
-        using var room = new SemaphoreSlim(MostConnections);
-        var answers = new HashSet<Task>();
+        using var room = new SemaphoreSlim(MaxConnections);
+        var handlers = new HashSet<Task>();
         try
         {
             while (true)
             {
                 await room.WaitAsync(ct);
-                answers.RemoveWhere(answer => answer.IsCompleted);
-                answers.Add(AnswerAsync(await listener.AcceptAsync(ct), room, ct));
+                handlers.RemoveWhere(handler => handler.IsCompleted);
+                handlers.Add(HandleAsync(await listener.AcceptAsync(ct), room, ct));
             }
         }
         catch (OperationCanceledException)
         {
-            await Task.WhenAll(answers);
+            await Task.WhenAll(handlers);
         }
     }
 
-    private static async Task AnswerAsync(Socket socket, SemaphoreSlim room, CancellationToken ct)
+    private static async Task HandleAsync(Socket socket, SemaphoreSlim room, CancellationToken ct)
     {
         using var idle = CancellationTokenSource.CreateLinkedTokenSource(ct);
         try
@@ -83,7 +82,7 @@ public static class SampleWeb
             using (socket)
             {
                 socket.NoDelay = true;
-                var buffer = new byte[LongestRequest];
+                var buffer = new byte[MaxRequestBytes];
                 var held = 0;
                 while (true)
                 {
@@ -98,7 +97,7 @@ public static class SampleWeb
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            // The client went away or was idle too long, or the server ends.
+            // The client disconnected or timed out, or the server is stopping.
         }
         finally
         {

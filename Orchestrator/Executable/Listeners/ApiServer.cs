@@ -8,10 +8,10 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Executable.Listeners;
 
-/// <summary>The API on the host's own socket, on the sockets for tasks, and on loopback ports if asked for.</summary>
+/// <summary>Serves the API on the host's socket, the sockets for tasks, and optional loopback ports.</summary>
 internal sealed class ApiServer : IAsyncDisposable
 {
-    /// <summary>Owner and group: whoever may use the socket controls the host.</summary>
+    /// <summary>Owner and group only, because access to the socket gives control of the host.</summary>
     private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite
         | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 

@@ -9,13 +9,10 @@ using Orchestrator.Manager.Api.Metrics;
 
 namespace Orchestrator.Executable.Listeners;
 
-/// <summary>
-/// <c>/metrics</c> for Prometheus on other hosts. An application of its own: whoever reaches its address reaches
-/// nothing of the API.
-/// </summary>
+/// <summary>Serves <c>/metrics</c> for Prometheus in a separate application, so the API is not exposed.</summary>
 internal static partial class MetricsServer
 {
-    /// <summary>A scrape holds one for a moment.</summary>
+    /// <summary>A scrape holds a connection only briefly.</summary>
     private const long MaxConnections = 50;
 
     /// <returns>serves until it is disposed; null when no address is set</returns>

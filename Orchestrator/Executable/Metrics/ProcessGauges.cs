@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Orchestrator.Executable.Metrics;
 
-/// <summary>What the daemon itself uses, under the names that every program has for it.</summary>
+/// <summary>The daemon's own resource usage, under the standard Prometheus process metric names.</summary>
 internal static class ProcessGauges
 {
     /// <returns>to be disposed when the daemon ends</returns>

@@ -13,13 +13,13 @@ using Orchestrator.Manager.Api;
 namespace Orchestrator.Executable.Metrics;
 
 /// <summary>
-/// Sends metrics, traces and the log to a collector of OpenTelemetry, when the usual variables name one. The package
-/// reads those too.
+/// Exports metrics, traces and logs to an OpenTelemetry collector if the standard environment variables name one.
+/// The OpenTelemetry SDK reads those variables too.
 /// </summary>
 internal static partial class TelemetryExport
 {
-    /// <summary>For what is left at the end: a collector that hangs does not hold up the daemon's.</summary>
-    public static readonly TimeSpan LastWord = TimeSpan.FromSeconds(1);
+    /// <summary>Bounds the final flush, so that a hung collector does not delay shutdown.</summary>
+    public static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(1);
 
     private const string Endpoint = "ENDPOINT";
     private const string Protocol = "PROTOCOL";
@@ -29,12 +29,12 @@ internal static partial class TelemetryExport
     private const string Traces = "TRACES_";
     private const string Logs = "LOGS_";
 
-    /// <summary>As OpenTelemetry has it.</summary>
-    private static readonly TimeSpan UsualInterval = TimeSpan.FromMinutes(1);
+    /// <summary>The OpenTelemetry default.</summary>
+    private static readonly TimeSpan DefaultInterval = TimeSpan.FromMinutes(1);
 
     private static readonly ImmutableArray<string> Protocols = ["grpc", "http/protobuf"];
 
-    /// <exception cref="OptionException">a variable makes no sense</exception>
+    /// <exception cref="OptionException">a variable has an invalid value</exception>
     public static bool IsWanted(Func<string, string?> variable)
     {
         Check(Endpoint, text => Address(text) is not null, "the collector's URL, such as http://HOST:4317");
@@ -42,15 +42,15 @@ internal static partial class TelemetryExport
         IntervalOf(variable);
         return Sends(Metrics, variable) || Sends(Traces, variable);
 
-        void Check(string setting, Func<string, bool> isRight, string expected)
+        void Check(string setting, Func<string, bool> isValid, string expected)
         {
             foreach (var signal in (string[])[All, Metrics, Traces, Logs])
-                if (variable(NameOf(setting, signal)) is { Length: > 0 } text && !isRight(text))
+                if (variable(NameOf(setting, signal)) is { Length: > 0 } text && !isValid(text))
                     throw new OptionException($"{NameOf(setting, signal)}: '{text}': expected {expected}");
         }
     }
 
-    /// <summary>Until cancelled. The package sends traces on a thread of its own.</summary>
+    /// <summary>Runs until cancelled. The SDK exports traces on its own thread.</summary>
     public static async Task RunAsync(HostContext context, ApiContext api, CancellationToken ct)
     {
         Func<string, string?> variable = Environment.GetEnvironmentVariable;
@@ -62,7 +62,7 @@ internal static partial class TelemetryExport
         using var metrics = !Sends(Metrics, variable) ? null : Sdk.CreateMeterProviderBuilder()
             .ConfigureResource(resource => Describe(resource, context.Options))
             .AddMeter(Instruments.MeterName)
-            .AddOtlpExporter((_, reader) => // when it is told to, not by itself
+            .AddOtlpExporter((_, reader) => // export only on an explicit flush
                 reader.PeriodicExportingMetricReaderOptions.ExportIntervalMilliseconds = int.MaxValue)
             .Build();
         try
@@ -74,13 +74,12 @@ internal static partial class TelemetryExport
         }
         finally
         {
-            var last = (int)LastWord.TotalMilliseconds;
+            var last = (int)FlushTimeout.TotalMilliseconds;
             await Task.WhenAll(Task.Run(() => traces?.Shutdown(last)), Task.Run(() => metrics?.Shutdown(last)));
         }
     }
 
-    /// <summary>Looks and sends in turns, so that nothing old is sent, and tells when the collector takes it no more.
-    /// </summary>
+    /// <summary>Refreshes the metrics before each export, and logs when exports start failing or recover.</summary>
     private static async Task SendAsync(
         MeterProvider metrics, HostContext context, ApiContext api, CancellationToken ct)
     {
@@ -88,21 +87,21 @@ internal static partial class TelemetryExport
         var logger = context.Logging.For("Hosting.TelemetryExport");
         var collector = AddressFor(Metrics, variable)!.Authority;
         using var timer = new PeriodicTimer(IntervalOf(variable), context.Time);
-        var took = true;
+        var wasAccepted = true;
         do
         {
             await api.Metrics.LookAsync(ct);
-            var takes = await Task.Run(() => metrics.ForceFlush(), ct).WaitAsync(ct);
-            if (took && !takes)
+            var isAccepted = await Task.Run(() => metrics.ForceFlush(), ct).WaitAsync(ct);
+            if (wasAccepted && !isAccepted)
                 LogRefused(logger, collector);
-            if (!took && takes)
+            if (!wasAccepted && isAccepted)
                 LogTaken(logger, collector);
-            took = takes;
+            wasAccepted = isAccepted;
         }
         while (await timer.WaitForNextTickAsync(ct));
     }
 
-    /// <summary>The log goes there too, from its first line on.</summary>
+    /// <summary>Exports the log too, starting with its first line.</summary>
     public static void AddTo(ILoggingBuilder logging, DaemonOptions options)
     {
         if (!Sends(Logs, Environment.GetEnvironmentVariable))
@@ -134,11 +133,11 @@ internal static partial class TelemetryExport
     private static Uri? Address(string? text) =>
         Uri.TryCreate(text, UriKind.Absolute, out var address) && address.Scheme is "http" or "https" ? address : null;
 
-    /// <summary>In milliseconds there.</summary>
+    /// <summary>The variable is in milliseconds.</summary>
     private static TimeSpan IntervalOf(Func<string, string?> variable)
     {
         if (variable(Interval) is not { Length: > 0 } text)
-            return UsualInterval;
+            return DefaultInterval;
         return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var milliseconds)
             && milliseconds > 0
             ? TimeSpan.FromMilliseconds(milliseconds)

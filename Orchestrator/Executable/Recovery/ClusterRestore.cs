@@ -12,10 +12,10 @@ using Orchestrator.Raft;
 
 namespace Orchestrator.Executable.Recovery;
 
-/// <summary>What a host needs to become the only manager of the cluster in a backup.</summary>
+/// <summary>Prepares this host to become the only manager of a cluster restored from a backup.</summary>
 internal sealed class ClusterRestore
 {
-    /// <summary>For the whole file; whoever sends it keeps this host from other commands meanwhile.</summary>
+    /// <summary>For the whole upload, which blocks other membership commands on this host.</summary>
     private static readonly TimeSpan ReadLimit = TimeSpan.FromMinutes(10);
 
     private readonly BackupImage _image;
@@ -28,23 +28,23 @@ internal sealed class ClusterRestore
         Identity = identity;
     }
 
-    /// <summary>Of a new node: the certificates of the lost managers stay theirs.</summary>
+    /// <summary>A new node identity. Those of the lost managers are not reused.</summary>
     public NodeIdentity Identity { get; }
 
     /// <inheritdoc cref="Cluster.UnlockKey"/>
     public string UnlockKey => _state.Cluster!.UnlockKey;
 
-    /// <summary>Reads and checks the whole backup; makes nothing.</summary>
-    /// <exception cref="ApiException">it cannot be used</exception>
+    /// <summary>Reads and validates the whole backup without writing anything.</summary>
+    /// <exception cref="ApiException">the backup is unusable</exception>
     public static async Task<ClusterRestore> ReadAsync(
         RestoreCommand command, Stream backup, HostContext context, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(ReadLimit, context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
             var content = await BackupFile.ReadAsync(
-                backup, command.Passphrase, RestoreCommand.MostBytes, either.Token);
+                backup, command.Passphrase, RestoreCommand.MostBytes, linked.Token);
             var image = RecordSerializer.Deserialize<BackupImage>(content);
             var state = image.Restore();
             var cluster = state.Cluster ?? throw new InvalidDataException("it contains no cluster");
@@ -74,8 +74,8 @@ internal sealed class ClusterRestore
     }
 
     /// <param name="advertise">where other managers will reach this one; port 0 = not known yet</param>
-    /// <exception cref="Raft.Log.LogException">the disk fails, or the directory holds something</exception>
-    public void MakeLog(string directory, IPEndPoint advertise, HostContext context)
+    /// <exception cref="Raft.Log.LogException">the disk fails, or the directory is not empty</exception>
+    public void CreateLog(string directory, IPEndPoint advertise, HostContext context)
     {
         var options = new RaftNodeOptions
         {
@@ -87,7 +87,7 @@ internal sealed class ClusterRestore
         NewGroup.OfState(options, raft, _image.Index, RecordSerializer.Serialize(_image.State));
     }
 
-    /// <summary>What this host's log begins with, behind the backup's state.</summary>
+    /// <summary>The first log entry after the restored state.</summary>
     public Transaction FirstTransaction(string managerAddress, string runtime, HostContext context)
     {
         var first = SoleManager.Of(_state, new Node

@@ -7,36 +7,36 @@ using Orchestrator.Manager.Api;
 
 namespace Orchestrator.Executable.Recovery;
 
-/// <summary>Where a manager that carries on by force listens and is reached from now on.</summary>
+/// <summary>Chooses a manager's listen and advertise addresses for <c>--force-new-cluster</c>.</summary>
 internal static class ForcedAddress
 {
-    /// <returns>null: where it was</returns>
+    /// <returns>null to keep the current addresses</returns>
     /// <exception cref="ApiException">an address cannot be used</exception>
     public static AddressChoice? Of(InitCommand command, StoredNode state, HostContext context)
     {
-        var saysListen = AddressChoice.IsSaid(command.ListenAddress);
-        if (!saysListen && command.AdvertiseAddress.Length == 0)
+        var hasListen = AddressChoice.IsExplicit(command.ListenAddress);
+        if (!hasListen && command.AdvertiseAddress.Length == 0)
             return null;
         if (context.Options.Advertise.Length > 0)
             throw ApiException.Bad("--listen-addr, --advertise-addr: the daemon's settings define this host's "
                 + $"address ({context.Options.Advertise}) and apply at every start: change the settings, and omit "
                 + "these flags");
-        var listen = saysListen ? command.ListenAddress : state.ListenAddress;
+        var listen = hasListen ? command.ListenAddress : state.ListenAddress;
         var chosen = NodeSetup.Choose(listen, Advertised(command, state, listen), context);
-        var listenOn = saysListen ? Try(chosen.Listen, state) : chosen.Listen;
+        var listenOn = hasListen ? TestBind(chosen.Listen, state) : chosen.Listen;
         return new AddressChoice(listenOn, IPEndPoint.Parse(chosen.AdvertisedFrom(listenOn)));
     }
 
-    /// <summary>Who listens on all addresses is still reached where it was, under another port perhaps.</summary>
+    /// <summary>With a wildcard listen address, the advertised IP stays the same, but the port may change.</summary>
     private static string Advertised(InitCommand command, StoredNode state, string listen) =>
         command.AdvertiseAddress.Length > 0 ? command.AdvertiseAddress
         : IPEndPoint.TryParse(listen, out var point) && !point.Address.Equals(IPAddress.Any)
             && !point.Address.Equals(IPAddress.IPv6Any) ? ""
         : IPEndPoint.Parse(state.AdvertiseAddress).Address.ToString();
 
-    /// <summary>Before anything is stopped. Its own port is this manager's until then.</summary>
-    /// <returns>with the real port</returns>
-    private static IPEndPoint Try(IPEndPoint listen, StoredNode state)
+    /// <summary>Test-binds the address before anything stops. Skips the port that this manager still holds.</summary>
+    /// <returns>the endpoint with the actual port</returns>
+    private static IPEndPoint TestBind(IPEndPoint listen, StoredNode state)
     {
         if (IPEndPoint.TryParse(state.ListenAddress, out var own) && own.Port == listen.Port)
             return listen;

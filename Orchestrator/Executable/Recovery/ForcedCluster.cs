@@ -10,12 +10,12 @@ using Orchestrator.Raft;
 
 namespace Orchestrator.Executable.Recovery;
 
-/// <summary>Makes a stopped manager's log that of a cluster with this manager alone.</summary>
+/// <summary>Rewrites a stopped manager's Raft log so that the manager is the only member.</summary>
 internal static partial class ForcedCluster
 {
-    /// <summary>After a crash at any moment it is done or not begun.</summary>
+    /// <summary>Atomic with respect to crashes.</summary>
     /// <exception cref="Raft.Log.LogException">the log cannot be used or written</exception>
-    /// <exception cref="ApiException">the log holds no cluster to carry on with; nothing was changed</exception>
+    /// <exception cref="ApiException">the log holds no cluster state; nothing was changed</exception>
     public static void Make(StoredNode state, HostContext context)
     {
         var logger = context.Logging.For("Recovery.ForcedCluster");
@@ -28,7 +28,7 @@ internal static partial class ForcedCluster
         };
         NewGroup.OfMember(options, new RaftContext(store, logger, context.Time) { Seal = context.Seal },
             () => RecordSerializer.Serialize(SoleManager.Of(store.Current, ManagerIn(store.Current, state))));
-        // The agent must not go to managers of before, who may have taken this node out: it asks who lives here.
+        // The agent must connect to the local manager, not to former ones that may have removed this node.
         DurableFile.Remove(Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, AgentStateFile.Name));
         LogMade(logger, state.ClusterId, state.NodeId, store.Current.Index);
     }

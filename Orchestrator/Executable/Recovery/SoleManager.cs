@@ -4,17 +4,17 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Executable.Recovery;
 
-/// <summary>The change that a cluster's nodes go through when one manager carries on alone.</summary>
+/// <summary>Builds the node changes for a cluster that recovers with a single manager.</summary>
 internal static class SoleManager
 {
     /// <summary>Half of the largest log entry.</summary>
     private const int MaxAwaitedBytes = 4 * 1024 * 1024;
 
     /// <summary>
-    /// All other managers become workers: their part of the log is of another group now, so that they could not come
-    /// back as what they were. Their rows, labels and tasks stay. Pure.
+    /// Demotes all other managers, because their logs now belong to a different Raft group and they cannot rejoin
+    /// with them. Their node records, labels and tasks are kept. Pure.
     /// </summary>
-    /// <param name="manager">as it is to be; its row may exist or not</param>
+    /// <param name="manager">the desired record of the remaining manager, which may not exist yet</param>
     public static Transaction Of(StateSnapshot state, Node manager)
     {
         var nodes = FormerManagers(state, manager.Id)

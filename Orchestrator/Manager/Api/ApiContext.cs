@@ -16,12 +16,12 @@ using Orchestrator.Manager.Api.WebUi;
 
 namespace Orchestrator.Manager.Api;
 
-/// <summary>What the endpoints work with: this node, and the manager's side of it while it has one.</summary>
+/// <summary>The dependencies of the API endpoints: this node and, while it is one, its manager.</summary>
 public sealed class ApiContext : IDisposable
 {
     private volatile ManagerContext? _manager;
 
-    /// <summary>Cancelled when the manager is another one, or none.</summary>
+    /// <summary>Cancelled when the manager is replaced or removed.</summary>
     private volatile CancellationTokenSource _managing = new();
 
     public ApiContext(ILocalNode node, RegistryClient registries)
@@ -48,15 +48,14 @@ public sealed class ApiContext : IDisposable
             if (before?.Store == value?.Store)
                 return;
             _managing = new CancellationTokenSource();
-            managing.CancelSoon(); // whoever sets this does not wait for clients
+            managing.CancelSoon(); // the setter must not wait for clients
         }
     }
 
-    /// <summary>Null when this host does not serve it.</summary>
+    /// <summary>Null if this host does not serve the web UI.</summary>
     public WebUiListener? Page { get; set; }
 
-    /// <summary>Where others reach the hooks of services on this host, <c>https://host1:9324</c>; null: nowhere.
-    /// </summary>
+    /// <summary>The base URL of this host's deploy webhooks, <c>https://host1:9324</c>; null if disabled.</summary>
     public string? HookAddress { get; set; }
 
     /// <summary>The port of this host's TLS listener for the API; null if it has none.</summary>
@@ -85,7 +84,7 @@ public sealed class ApiContext : IDisposable
 
     internal TrafficCache Traffic { get; } = new();
 
-    /// <summary>The daemon ends: answers without an end would hold it up.</summary>
+    /// <summary>Ends streaming responses, which would otherwise delay shutdown.</summary>
     public void EndStreams() => _managing.CancelSoon();
 
     public void Dispose()
@@ -101,7 +100,7 @@ public sealed class ApiContext : IDisposable
     /// <exception cref="ApiException">the request's namespace does not exist</exception>
     internal ManagerContext? ManagerFor(HttpContext http)
     {
-        // The requests of a dry run bring their own.
+        // A dry run's requests carry their own manager context.
         if ((http.Features.Get<ManagerContext>() ?? Manager) is not { } manager)
             return null;
         var caller = Caller.Of(http);
@@ -116,13 +115,13 @@ public sealed class ApiContext : IDisposable
         ManagerFor(http) ?? throw NodeRefusals.NotManager(Node.Status);
 
     /// <summary>
-    /// For an answer that goes on. Nothing new comes to a node that is no manager any more, so the connection breaks
-    /// then: an answer that ended properly would be taken for complete, and its client would not ask another manager.
+    /// Runs a streaming response, and aborts the connection if this node stops being a manager. The client would
+    /// treat a clean end as complete and would not retry on another manager.
     /// </summary>
     /// <exception cref="ApiException">this node is not an active manager</exception>
     internal async Task WhileManagerAsync(HttpContext http, Func<ManagerContext, CancellationToken, Task> answer)
     {
-        var managing = _managing; // first: it may be too old for the manager, but never too new
+        var managing = _managing; // read first: the token may be older than the manager, but never newer
         var manager = RequireManager(http);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, managing.Token);
         try

@@ -32,7 +32,7 @@ public sealed class ApiException(int status, string message, string? code = null
     public static ApiException Unavailable(string message, string? code = null) =>
         new(StatusCodes.Status503ServiceUnavailable, message, code);
 
-    /// <summary>Docker answers 500 here, and scripts look for exactly these words.</summary>
+    /// <summary>Docker returns 500 here, and scripts match this exact message.</summary>
     public static ApiException OutOfSequence() =>
         new(StatusCodes.Status500InternalServerError, "update out of sequence", ErrorCodes.VersionConflict);
 }

@@ -2,21 +2,21 @@ using System.Globalization;
 
 namespace Orchestrator.Manager.Api;
 
-/// <summary>Versions of the Docker Engine API; only the minor number moves.</summary>
+/// <summary>Docker Engine API versions. Only the minor number changes.</summary>
 internal static class ApiVersions
 {
     public const int Oldest = 24;
     public const int Newest = 50;
 
-    /// <summary>From here on logs say in their content type whether they are framed.</summary>
+    /// <summary>From this version on, the content type of logs indicates whether they are multiplexed.</summary>
     public const int TypedLogs = 42;
 
     public static string Text(int minor) => "1." + minor.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Takes <c>/v1.N</c> from the front of a path.</summary>
-    /// <param name="rest">the path without it, or all of it when it names no version</param>
-    /// <param name="minor">the version asked for; the newest when none is</param>
-    /// <exception cref="ApiException">a version that is not spoken here</exception>
+    /// <summary>Strips the <c>/v1.N</c> prefix from a path.</summary>
+    /// <param name="rest">the path without the prefix</param>
+    /// <param name="minor">the requested version; the newest if there is no prefix</param>
+    /// <exception cref="ApiException">the version is not supported</exception>
     public static void Take(string path, out string rest, out int minor)
     {
         rest = path;
@@ -32,13 +32,13 @@ internal static class ApiVersions
         minor = parsed.Minor;
     }
 
-    private static void Check(Version asked)
+    private static void Check(Version requested)
     {
-        if (asked > new Version(1, Newest))
+        if (requested > new Version(1, Newest))
             throw ApiException.Bad(
-                $"client version {asked} is too new. Maximum supported API version is {Text(Newest)}");
-        if (asked < new Version(1, Oldest))
-            throw ApiException.Bad($"client version {asked} is too old. Minimum supported API version is "
+                $"client version {requested} is too new. Maximum supported API version is {Text(Newest)}");
+        if (requested < new Version(1, Oldest))
+            throw ApiException.Bad($"client version {requested} is too old. Minimum supported API version is "
                 + $"{Text(Oldest)}, please upgrade your client to a newer version");
     }
 }

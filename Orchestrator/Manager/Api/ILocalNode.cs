@@ -4,7 +4,7 @@ using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api;
 
-/// <summary>This node's part in a cluster, and the ways to change it. All but the commands answers at once.</summary>
+/// <summary>This node's cluster membership and the commands that change it. Status reads do not block.</summary>
 public interface ILocalNode
 {
     LocalNodeStatus Status { get; }
@@ -21,19 +21,18 @@ public interface ILocalNode
     /// <summary>A network of the cluster as this node knows it, also on a worker; null if it does not.</summary>
     RoutedNetwork? FindNetwork(NetworkId id);
 
-    /// <summary>For a node without the cluster's state; null if only the managers could tell, and none responds.
-    /// </summary>
+    /// <summary>For a node without the cluster state; null if a manager is needed and none responds.</summary>
     Task<EngineUse?> ReadEngineUseAsync(EngineUseRequest request, CancellationToken ct);
 
     /// <summary>Makes this host the first manager of a new cluster.</summary>
-    /// <remarks>With <see cref="InitCommand.ForceNewCluster"/> the cluster that it is a manager of already goes on with
-    /// this manager alone.</remarks>
-    /// <returns>the node's id; its row can be read when this returns</returns>
-    /// <exception cref="ApiException">it could not be done; nothing is left of the attempt</exception>
+    /// <remarks>With <see cref="InitCommand.ForceNewCluster"/>, its existing cluster continues with this host as the
+    /// only manager.</remarks>
+    /// <returns>the node's id; the node record is readable on return</returns>
+    /// <exception cref="ApiException">the attempt failed and was rolled back</exception>
     Task<string> InitAsync(InitCommand command, CancellationToken ct);
 
-    /// <summary>Makes this host a node of an existing cluster; returns when it is one.</summary>
-    /// <exception cref="ApiException">it could not be done; nothing is left of the attempt</exception>
+    /// <summary>Joins an existing cluster, and returns once this host is a member.</summary>
+    /// <exception cref="ApiException">the attempt failed and was rolled back</exception>
     Task JoinAsync(JoinCommand command, CancellationToken ct);
 
     /// <summary>Starts a manager that autolock has locked.</summary>
@@ -44,21 +43,21 @@ public interface ILocalNode
     /// <exception cref="ApiException">the disk cannot be written</exception>
     Task ApplyUnlockKeyAsync(CancellationToken ct);
 
-    /// <summary>Stops the tasks here and forgets the cluster.</summary>
+    /// <summary>Stops the local tasks and deletes the local cluster state.</summary>
     Task LeaveAsync(bool force, CancellationToken ct);
 
     /// <summary>Makes this host the only manager of the cluster that a backup holds.</summary>
-    /// <param name="backup">read to its end before anything is made</param>
-    /// <exception cref="ApiException">it could not be done; nothing is left of the attempt</exception>
+    /// <param name="backup">read completely before anything is written</param>
+    /// <exception cref="ApiException">the attempt failed and was rolled back</exception>
     Task<RestoredCluster> RestoreAsync(RestoreCommand command, Stream backup, CancellationToken ct);
 
-    /// <summary>What the running tasks here use; those that could not be read soon are missing.</summary>
+    /// <summary>The resource usage of local running tasks. Tasks that cannot be read in time are omitted.</summary>
     Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct);
 
     /// <summary>The counters of this node's proxies; null if there is none, or if it does not respond soon.</summary>
     Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct);
 
-    /// <summary>Looks at everything that a diagnosis is made of.</summary>
+    /// <summary>Collects the facts for a diagnosis.</summary>
     Task<HostFacts> ExamineAsync(CancellationToken ct);
 }
 
@@ -88,7 +87,7 @@ public sealed record LocalNodeStatus
 
     public ImmutableArray<RemoteManager> Managers { get; init; } = [];
 
-    /// <summary>Why the node does not work as it should; empty when it does.</summary>
+    /// <summary>Why the node is unhealthy; empty if it is healthy.</summary>
     public string Error { get; init; } = "";
 
     /// <summary>The last attempt to open a session with the leader has failed.</summary>
@@ -101,7 +100,7 @@ public sealed record RemoteManager(NodeId? Id, string Address);
 
 public sealed record InitCommand
 {
-    /// <summary><c>ip:port</c>, or empty for the host's choice, as the other addresses.</summary>
+    /// <summary><c>ip:port</c>. For each address here, empty selects the host's default.</summary>
     public string ListenAddress { get; init; } = "";
 
     public string AdvertiseAddress { get; init; } = "";
@@ -134,20 +133,20 @@ public sealed record JoinCommand
 
 public sealed record RestoreCommand
 {
-    /// <summary>Bytes of a backup's content at most.</summary>
+    /// <summary>The maximum size of a backup's content.</summary>
     public const int MostBytes = StateBackup.MaxBytes;
 
     /// <summary>A secret: never logged.</summary>
     public required string Passphrase { get; init; }
 
-    /// <summary><c>ip:port</c>, or empty for the host's choice, as the other address.</summary>
+    /// <summary><c>ip:port</c>. For each address here, empty selects the host's default.</summary>
     public string ListenAddress { get; init; } = "";
 
     public string AdvertiseAddress { get; init; } = "";
 }
 
-/// <summary>What became of a restore.</summary>
-/// <param name="NodeId">this host's, a new one</param>
+/// <summary>The result of a restore.</summary>
+/// <param name="NodeId">this host's new node id</param>
 /// <param name="TakenAt">when the backup was made</param>
 /// <param name="FormerManagers">nodes that were managers and are workers now</param>
 public sealed record RestoredCluster(NodeId NodeId, DateTimeOffset TakenAt, int Services, int FormerManagers)

@@ -9,7 +9,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Takes managers into the group. The leader's part; any other member says who leads.</summary>
+/// <summary>Admits managers to the Raft group on the leader. Other members respond with the leader's address.</summary>
 internal sealed partial class GroupAdmission(
     RaftNode node, StateStore store, ClusterConnector connector, ILogger logger)
 {
@@ -17,36 +17,36 @@ internal sealed partial class GroupAdmission(
 
     private readonly MembershipChanges _changes = new(node);
 
-    /// <exception cref="RefusedException">with what the host's user should know</exception>
+    /// <exception cref="RefusedException">with a message for the joining host's user</exception>
     /// <exception cref="Core.Primitives.ProposalException">there is no leader</exception>
     public async Task<RaftGroup> DescribeAsync(PeerIdentity peer, CancellationToken ct)
     {
         RequireManager(peer);
-        var status = await LeadingAsync(ct);
+        var status = await RequireLeaderAsync(ct);
         CheckRole(peer.NodeId.Value);
         return Describe(status);
     }
 
-    /// <summary>Completes when the member is in the group under that address, without a vote at first.</summary>
-    /// <exception cref="RefusedException">with what the host's user should know</exception>
+    /// <summary>Completes when the member is in the group at that address. A new member joins as a learner.</summary>
+    /// <exception cref="RefusedException">with a message for the joining host's user</exception>
     /// <exception cref="Core.Primitives.ProposalException">there is no leader</exception>
     public async Task<RaftGroup> JoinAsync(PeerIdentity peer, RaftJoinRequest request, CancellationToken ct)
     {
         var address = AddressIn(request);
         var joining = new Member(new MemberId(request.MemberId), peer.NodeId.Value, address.ToString(), Votes: false);
-        var status = await LeadingAsync(ct);
+        var status = await RequireLeaderAsync(ct);
         Check(joining, peer, request, status);
         if (status.Membership.Find(joining.Id)?.Address == joining.Address)
             return Describe(status);
         await DialBackAsync(joining, address, status, ct);
-        status = await LeadingAsync(ct);
+        status = await RequireLeaderAsync(ct);
         Check(joining, peer, request, status);
         await ChangeAsync(joining, status, ct);
         return Describe(node.Status);
     }
 
-    /// <summary>Asks a quorum: the state here has the node's row then, and no former leader answers.</summary>
-    private async Task<MemberStatus> LeadingAsync(CancellationToken ct)
+    /// <summary>The read barrier ensures that the store has the joining node, and that this is still leader.</summary>
+    private async Task<MemberStatus> RequireLeaderAsync(CancellationToken ct)
     {
         if (node.Status.Role == RaftRole.Leader)
             await node.ReadBarrierAsync(ct);
@@ -66,7 +66,7 @@ internal sealed partial class GroupAdmission(
     {
         var members = status.Membership;
         var known = members.Find(joining.Id);
-        // First of all: who was removed may have a worker's certificate already, and should hear of it all the same.
+        // Checked first: a removed member may already have a worker certificate, but must still learn of its removal.
         if (status.Removed.Contains(joining.Id))
             throw new RefusedException(410,
                 $"member {joining.Id} was removed from the Raft group: this host must rejoin as a new member");
@@ -82,7 +82,7 @@ internal sealed partial class GroupAdmission(
         CheckRole(joining.Node);
         if (request.Format < store.Current.Level)
             throw new RefusedException(409, TooOld(status));
-        // Voters may have swapped their addresses. Dialling back shows which of them is there now.
+        // Voters may have swapped addresses. The dial-back verifies which node has the address now.
         if (known is not { Votes: true }
             && AtSameAddress(joining, members).FirstOrDefault(other => other.Votes) is { } taken)
             throw new RefusedException(409, $"node {taken.Node} is already a manager at {joining.Address}: give "
@@ -91,7 +91,7 @@ internal sealed partial class GroupAdmission(
             throw new RefusedException(409, ManagerCount.TooMany(members.Members.Length));
     }
 
-    /// <summary>It would stop at the first entry that it cannot read.</summary>
+    /// <summary>An older member would stop at the first log entry that it cannot read.</summary>
     private string TooOld(MemberStatus status)
     {
         var leader = status.Membership.Find(status.Self)?.Node ?? "";
@@ -101,7 +101,7 @@ internal sealed partial class GroupAdmission(
             + " or a newer one, and try again";
     }
 
-    /// <summary>A member without a vote was only a try: whoever answers at its address takes its place.</summary>
+    /// <summary>A non-voter is only a join attempt: the node that now responds at its address replaces it.</summary>
     private static IEnumerable<Member> AtSameAddress(Member joining, Membership members) =>
         members.Members.Where(other => other.Address == joining.Address && other.Node != joining.Node);
 
@@ -114,16 +114,16 @@ internal sealed partial class GroupAdmission(
                 $"node {id} has the worker role: run `swarmnet node promote {id}` on a manager to promote it");
     }
 
-    /// <summary>A member that the leader cannot reach would never get the log: its user should know at once.</summary>
+    /// <summary>Fails the join early if the leader cannot reach the member, which would never get the log.</summary>
     private async Task DialBackAsync(Member joining, IPEndPoint address, MemberStatus status, CancellationToken ct)
     {
         try
         {
             await using var stream = await connector.ConnectAsync(
                 new DnsEndPoint(address.Address.ToString(), address.Port), ct);
-            var shown = PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2);
-            if (shown?.NodeId.Value != joining.Node)
-                throw new RefusedException(409, $"the leader reached node {shown?.NodeId.Value ?? "?"} at "
+            var presented = PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2);
+            if (presented?.NodeId.Value != joining.Node)
+                throw new RefusedException(409, $"the leader reached node {presented?.NodeId.Value ?? "?"} at "
                     + $"{joining.Address}, not node {joining.Node}: set this host's own address with --advertise-addr");
         }
         catch (PeerException e)

@@ -5,37 +5,37 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Asks the managers about their group: each in turn, and whom they name as the leader next.</summary>
+/// <summary>Sends Raft membership requests. Tries each manager, and follows their leader hints first.</summary>
 internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
 {
-    private const int MaxAnswerBytes = 16 * 1024;
+    private const int MaxResponseBytes = 16 * 1024;
 
-    /// <summary>Managers asked in one round: their hints must not lead on for ever.</summary>
-    private const int MostAsked = 32;
+    /// <summary>Managers contacted per round, so that a chain of leader hints ends.</summary>
+    private const int MaxContacted = 32;
 
-    /// <summary>For one manager's answer; the leader may need four seconds to see that it cannot dial back.</summary>
-    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(6);
+    /// <summary>Timeout for one manager. The leader may need four seconds to detect a failed dial-back.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(6);
 
     private static readonly Backoff Pause = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2));
 
     public Chance Chance { private get; init; } = new();
 
-    /// <summary>For a question altogether: an election fits in it several times.</summary>
+    /// <summary>Total timeout of a request, including retries. It spans several elections.</summary>
     public TimeSpan Limit { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <param name="managers">where managers were last heard of, <c>ip:port</c></param>
-    /// <exception cref="GroupException">no leader answers, or it refuses</exception>
+    /// <param name="managers">the last known manager addresses, <c>ip:port</c></param>
+    /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>
     public Task<RaftGroup> AskAsync(IEnumerable<string> managers, CancellationToken ct) =>
-        AskAllAsync(() => new HttpRequestMessage(HttpMethod.Get, new Uri(GroupPaths.Group, UriKind.Relative)),
+        TryAllAsync(() => new HttpRequestMessage(HttpMethod.Get, new Uri(GroupPaths.Group, UriKind.Relative)),
             [.. managers], ct);
 
-    /// <summary>Completes when the leader has taken the member in under its address, or had before.</summary>
-    /// <param name="managers">where managers were last heard of, <c>ip:port</c></param>
-    /// <exception cref="GroupException">no leader answers, or it refuses</exception>
+    /// <summary>Completes when the leader has admitted the member at its address. Idempotent.</summary>
+    /// <param name="managers">the last known manager addresses, <c>ip:port</c></param>
+    /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>
     public Task<RaftGroup> JoinAsync(IEnumerable<string> managers, RaftJoinRequest request, CancellationToken ct)
     {
         var body = RecordSerializer.Serialize(request);
-        return AskAllAsync(() => new HttpRequestMessage(HttpMethod.Post, new Uri(GroupPaths.Join, UriKind.Relative))
+        return TryAllAsync(() => new HttpRequestMessage(HttpMethod.Post, new Uri(GroupPaths.Join, UriKind.Relative))
         {
             Content = new ByteArrayContent(body)
             {
@@ -44,7 +44,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         }, [.. managers], ct);
     }
 
-    private async Task<RaftGroup> AskAllAsync(
+    private async Task<RaftGroup> TryAllAsync(
         Func<HttpRequestMessage> request, string[] managers, CancellationToken ct)
     {
         if (managers.Length == 0)
@@ -73,13 +73,13 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     private async Task<Answer> RoundAsync(Func<HttpRequestMessage> request, string[] managers, CancellationToken ct)
     {
         var waiting = new Stack<string>(managers.Reverse());
-        var asked = new HashSet<string>(StringComparer.Ordinal);
+        var contacted = new HashSet<string>(StringComparer.Ordinal);
         var last = new Answer(null, "no manager responded", "");
-        while (asked.Count < MostAsked && waiting.TryPop(out var manager))
+        while (contacted.Count < MaxContacted && waiting.TryPop(out var manager))
         {
-            if (!asked.Add(manager))
+            if (!contacted.Add(manager))
                 continue;
-            last = await AskOneAsync(request(), manager, ct);
+            last = await TryOneAsync(request(), manager, ct);
             if (last.Group is not null)
                 break;
             if (IPEndPoint.TryParse(last.Leader, out var leader) && leader.Port > 0)
@@ -88,9 +88,9 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         return last;
     }
 
-    private async Task<Answer> AskOneAsync(HttpRequestMessage request, string manager, CancellationToken ct)
+    private async Task<Answer> TryOneAsync(HttpRequestMessage request, string manager, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(CallLimit, time);
+        using var timer = new CancellationTokenSource(CallTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
@@ -98,7 +98,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
             {
                 BaseAddress = new Uri($"https://{manager}"),
                 Timeout = Timeout.InfiniteTimeSpan,
-                MaxResponseContentBufferSize = MaxAnswerBytes,
+                MaxResponseContentBufferSize = MaxResponseBytes,
             };
             (request.Version, request.VersionPolicy) =
                 (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact);
@@ -108,7 +108,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
             return new Answer(
-                null, $"the manager at {manager} did not respond within {CallLimit.TotalSeconds:0} s", "");
+                null, $"the manager at {manager} did not respond within {CallTimeout.TotalSeconds:0} s", "");
         }
         catch (Exception e) when (e is HttpRequestException or IOException or FormatException or InvalidDataException)
         {
@@ -125,9 +125,9 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         if (response.IsSuccessStatusCode)
             return new Answer(
                 RecordSerializer.Deserialize<RaftGroup>(await response.Content.ReadAsByteArrayAsync(ct)), "", "");
-        var said = (await response.Content.ReadAsStringAsync(ct)).Trim();
+        var reason = (await response.Content.ReadAsStringAsync(ct)).Trim();
         var problem = $"the manager at {manager} refused the request: "
-            + (said.Length > 0 ? said : $"status {(int)response.StatusCode}");
+            + (reason.Length > 0 ? reason : $"status {(int)response.StatusCode}");
         return response.StatusCode switch
         {
             HttpStatusCode.ServiceUnavailable => new Answer(null, problem,
@@ -137,7 +137,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         };
     }
 
-    /// <param name="Group">null: another manager may do better</param>
-    /// <param name="Leader">whom it names as the leader; empty when nobody</param>
+    /// <param name="Group">null if this manager failed; another one may succeed</param>
+    /// <param name="Leader">the leader hint; empty if there is none</param>
     private readonly record struct Answer(RaftGroup? Group, string Problem, string Leader);
 }

@@ -8,21 +8,21 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>What the cluster's port serves to managers about their group: <see cref="GroupPaths"/>.</summary>
+/// <summary>The Raft membership endpoints of the cluster port: see <see cref="GroupPaths"/>.</summary>
 internal static class GroupEndpoints
 {
     private const int MaxBodyBytes = 4 * 1024;
 
-    /// <summary>Tells this daemon from one on a clone of its host, which has the same certificate.</summary>
+    /// <summary>Distinguishes this daemon from one on a cloned host, which has the same certificate.</summary>
     public static string ProcessToken { get; } = IdSource.Secure.Next();
 
     /// <param name="routes">of the cluster's port only</param>
-    /// <param name="admission">null while this host takes no part in the managers' group</param>
+    /// <param name="admission">returns null while this host is not a Raft member</param>
     public static void Map(IEndpointRouteBuilder routes, Func<GroupAdmission?> admission)
     {
-        routes.MapGet(GroupPaths.Group, context => AnswerAsync(context, admission, DescribeAsync))
+        routes.MapGet(GroupPaths.Group, context => RespondAsync(context, admission, DescribeAsync))
             .Requires(Verb.Read, "raft-member");
-        routes.MapPost(GroupPaths.Join, context => AnswerAsync(context, admission, JoinAsync))
+        routes.MapPost(GroupPaths.Join, context => RespondAsync(context, admission, JoinAsync))
             .Requires(Verb.Create, "raft-member");
         routes.MapGet(GroupPaths.Process, context => context.Response.WriteAsync(ProcessToken))
             .Requires(Verb.Read, "raft-member");
@@ -38,13 +38,13 @@ internal static class GroupEndpoints
         return await group.JoinAsync(peer, request, context.RequestAborted);
     }
 
-    private static async Task AnswerAsync(
+    private static async Task RespondAsync(
         HttpContext context,
         Func<GroupAdmission?> admission,
-        Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> ask)
+        Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> handle)
     {
         var group = admission() ?? throw new RefusedException(503, "this manager is not ready yet");
-        var answer = RecordSerializer.Serialize(await ask(context, group, ClusterCall.PeerOf(context)));
+        var answer = RecordSerializer.Serialize(await handle(context, group, ClusterCall.PeerOf(context)));
         await ClusterCall.WriteAsync(context, answer, context.RequestAborted);
     }
 }

@@ -5,18 +5,18 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Gets this member into the group under its address, keeps it there, and notices its removal.</summary>
-/// <param name="node">runs, and its host listens at the address</param>
-/// <param name="address">where the others reach this manager</param>
-/// <param name="managers">where other managers were last heard of, besides those that the group itself names</param>
+/// <summary>Joins this member to the Raft group, keeps its address current, and detects its removal.</summary>
+/// <param name="node">must be running, and its host must be listening at the address</param>
+/// <param name="address">this manager's advertised address</param>
+/// <param name="managers">last known addresses of other managers, in addition to those in the membership</param>
 internal sealed partial class GroupEntry(
     RaftNode node, GroupClient client, IPEndPoint address, Func<IEnumerable<string>> managers, ILogger logger)
 {
-    /// <summary>The leader sends to a new member at once, and to one it could not reach some seconds later.</summary>
-    private static readonly TimeSpan FirstNews = TimeSpan.FromSeconds(10);
+    /// <summary>The leader contacts a new member at once, and an unreachable one again after a few seconds.</summary>
+    private static readonly TimeSpan ContactTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>An election is over by then: who hears of no leader for longer may have been removed.</summary>
-    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
+    /// <summary>Longer than an election. A member that has no leader for longer may have been removed.</summary>
+    private static readonly TimeSpan NoLeaderTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(10));
 
@@ -30,27 +30,27 @@ internal sealed partial class GroupEntry(
         Seen,
         Late,
 
-        /// <summary>The node has ended, and shows nothing more.</summary>
+        /// <summary>The Raft node has stopped.</summary>
         Ended,
     }
 
-    /// <summary>For a host that becomes a manager: completes when it is in the group and hears of its leader.</summary>
-    /// <exception cref="GroupException">not taken in; asking again does no harm</exception>
+    /// <summary>For a new manager: completes when it is in the group and the leader has contacted it.</summary>
+    /// <exception cref="GroupException">the member was not admitted; retrying is safe</exception>
     public async Task JoinAsync(CancellationToken ct)
     {
-        await AskAsync(node.Status, ct);
-        if (await UntilAsync(HasNews, FirstNews, ct) != Outcome.Seen)
+        await RequestJoinAsync(node.Status, ct);
+        if (await UntilAsync(HasContact, ContactTimeout, ct) != Outcome.Seen)
             throw new GroupException(GroupFailure.NoLeader, "the leader admitted this manager, but sent nothing "
-                + $"within {FirstNews.TotalSeconds:0} s: check that all managers can reach {_address}");
+                + $"within {ContactTimeout.TotalSeconds:0} s: check that all managers can reach {_address}");
         if (node.Status.IsRemoved)
             throw new GroupException(GroupFailure.Removed, "this manager was removed while it was joining");
     }
 
     /// <summary>
-    /// For as long as this host is a manager. Asks to be taken in again whenever it is not in the group under its
-    /// present address, or hears of no leader: who was removed while it was away learns it from the answer.
+    /// Runs while this host is a manager. Repeats the join request whenever the member is not in the group at its
+    /// current address, or has no leader. A member that was removed while offline learns that from the response.
     /// </summary>
-    /// <returns>true: removed for ever, so its directory may go; false: the node has ended</returns>
+    /// <returns>true: removed permanently, so its directory may be deleted; false: the Raft node has stopped</returns>
     public async Task<bool> UntilRemovedAsync(CancellationToken ct)
     {
         for (var failures = 0; ;)
@@ -60,40 +60,40 @@ internal sealed partial class GroupEntry(
             if (await RecoversAsync(ct))
                 continue;
             var leader = node.Status.LeaderMember;
-            if (node.Status.IsRemoved || await IsRefusedForEverAsync(leader, ct))
+            if (node.Status.IsRemoved || await IsRemovedByLeaderAsync(leader, ct))
             {
                 LogRemoved(node.Status.Self);
                 return true;
             }
             failures = IsSettled(node.Status) ? 0 : failures + 1;
             if (failures > 0 && Outcome.Ended == await UntilAsync(
-                status => IsNews(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _chance.Next()), ct))
+                status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _chance.Next()), ct))
                 return false;
         }
     }
 
-    /// <summary>A member that is in its place and hears of no leader waits for the election under way.</summary>
+    /// <summary>A member that has the right address but no leader waits for the election to finish.</summary>
     private async Task<bool> RecoversAsync(CancellationToken ct) =>
-        IsAtHome(node.Status)
-        && await UntilAsync(status => IsNews(status) || !IsAtHome(status), Silence, ct) == Outcome.Seen
+        IsRegistered(node.Status)
+        && await UntilAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == Outcome.Seen
         && IsSettled(node.Status);
 
-    /// <summary>A leader that sends is enough: its state may take long to come.</summary>
-    private bool HasNews(MemberStatus status) => IsAtHome(status) || !status.Leader.IsNone || status.IsRemoved;
+    /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>
+    private bool HasContact(MemberStatus status) => IsRegistered(status) || !status.Leader.IsNone || status.IsRemoved;
 
-    private bool IsNews(MemberStatus status) => IsSettled(status) || status.IsRemoved;
+    private bool IsDone(MemberStatus status) => IsSettled(status) || status.IsRemoved;
 
-    private bool IsAtHome(MemberStatus status) => status.Membership.Find(status.Self)?.Address == _address;
+    private bool IsRegistered(MemberStatus status) => status.Membership.Find(status.Self)?.Address == _address;
 
     private bool IsSettled(MemberStatus status) =>
-        IsAtHome(status) && !status.Leader.IsNone && !status.IsRemoved;
+        IsRegistered(status) && !status.Leader.IsNone && !status.IsRemoved;
 
     /// <summary>Also true if the same leader has another address.</summary>
     private static bool HasOtherLeader(MemberStatus status, Member? leader) =>
         status.LeaderMember is { } current && current != leader;
 
-    /// <summary>A new leader ends the request, which may be waiting for addresses that no longer exist.</summary>
-    private async Task<bool> IsRefusedForEverAsync(Member? leader, CancellationToken ct)
+    /// <summary>A new leader cancels the request, which may be waiting for addresses that no longer exist.</summary>
+    private async Task<bool> IsRemovedByLeaderAsync(Member? leader, CancellationToken ct)
     {
         using var outdated = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var watching = WatchAsync();
@@ -122,7 +122,7 @@ internal sealed partial class GroupEntry(
     {
         try
         {
-            await AskAsync(node.Status, ct);
+            await RequestJoinAsync(node.Status, ct);
             _problem = "";
             return false;
         }
@@ -139,8 +139,8 @@ internal sealed partial class GroupEntry(
         }
     }
 
-    /// <summary>The leader knows its own address best, and has nobody to ask.</summary>
-    private Task AskAsync(MemberStatus status, CancellationToken ct) => status.Role == RaftRole.Leader
+    /// <summary>The leader changes its own address directly.</summary>
+    private Task RequestJoinAsync(MemberStatus status, CancellationToken ct) => status.Role == RaftRole.Leader
         ? _changes.ChangeAddressAsync(status.Self, _address, ct)
         : client.JoinAsync(Others(status), new RaftJoinRequest
         {
@@ -158,14 +158,14 @@ internal sealed partial class GroupEntry(
         .Where(other => other.Length > 0 && other != _address)
         .Distinct(StringComparer.Ordinal);
 
-    private async Task<Outcome> UntilAsync(Func<MemberStatus, bool> isSo, TimeSpan limit, CancellationToken ct)
+    private async Task<Outcome> UntilAsync(Func<MemberStatus, bool> condition, TimeSpan limit, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(limit, node.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
             await foreach (var status in node.WatchAsync(either.Token))
-                if (isSo(status))
+                if (condition(status))
                     return Outcome.Seen;
             return Outcome.Ended;
         }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>This host could not become a member of the managers' group. The message is for the user.</summary>
+/// <summary>This host could not join the Raft group. The message is for the user.</summary>
 internal sealed class GroupException(GroupFailure failure, string message) : Exception(message)
 {
     public GroupFailure Failure { get; } = failure;
@@ -8,12 +8,12 @@ internal sealed class GroupException(GroupFailure failure, string message) : Exc
 
 internal enum GroupFailure
 {
-    /// <summary>No manager that leads has answered in time.</summary>
+    /// <summary>No leader responded in time.</summary>
     NoLeader,
 
-    /// <summary>The leader says no, and will say so again until something is changed.</summary>
+    /// <summary>The leader rejected the request; retries fail until the cause is fixed.</summary>
     Refused,
 
-    /// <summary>This member was removed for ever: the host may come back as another one.</summary>
+    /// <summary>This member was removed permanently. The host may rejoin as a new member.</summary>
     Removed,
 }

@@ -4,9 +4,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Clustering;
 
 /// <summary>
-/// What a manager asks others about their group, on the cluster's port, with a manager's certificate. Only the leader
-/// answers. A refusal is a status with a plain sentence: 400 malformed, 403 not a manager, 409 not as things stand, 410
-/// this member was removed for ever, 503 does not lead (<see cref="Core.Model.ClusterPaths.LeaderHeader"/>) or busy.
+/// Raft membership requests, sent to the cluster port with a manager certificate. Only the leader serves them. An error
+/// is a status with a plain-text message: 400 malformed, 403 not a manager, 409 conflict, 410 member removed
+/// permanently, 503 not the leader (<see cref="Core.Model.ClusterPaths.LeaderHeader"/>) or busy.
 /// </summary>
 public static class GroupPaths
 {
@@ -14,8 +14,8 @@ public static class GroupPaths
     public const string Group = "/swarmnet/v1/raft/group";
 
     /// <summary>
-    /// POST: <see cref="RaftJoinRequest"/> → <see cref="RaftGroup"/>. A member that is not in the group is taken in,
-    /// one with another address gets this one, and else nothing changes: it may be asked as often as one likes.
+    /// POST: <see cref="RaftJoinRequest"/> → <see cref="RaftGroup"/>. Adds a new member, or updates the address of an
+    /// existing one. Idempotent.
     /// </summary>
     public const string Join = "/swarmnet/v1/raft/join";
 
@@ -23,17 +23,17 @@ public static class GroupPaths
     public const string Process = "/swarmnet/v1/raft/process";
 }
 
-/// <summary>A manager wants to belong to the group, under this address. Its certificate says whose it is.</summary>
+/// <summary>A manager's request to join the group at this address. Its certificate identifies the node.</summary>
 [MessagePackObject]
 public sealed record RaftJoinRequest
 {
-    /// <summary>Random for each time that a host becomes a manager; never 0.</summary>
+    /// <summary>Chosen at random each time a host becomes a manager; never 0.</summary>
     [Key(0)] public ulong MemberId { get; init; }
 
-    /// <summary>Of the group that the member's log began with.</summary>
+    /// <summary>The incarnation of the group in which the member's log began.</summary>
     [Key(1)] public ulong Incarnation { get; init; }
 
-    /// <summary>Where the others reach it, <c>ip:port</c>. It listens there already.</summary>
+    /// <summary>The advertised address, <c>ip:port</c>. The member must already be listening on it.</summary>
     [Key(2)] public string Address { get; init; } = "";
 
     /// <inheritdoc cref="Raft.Transport.PeerHello.Format"/>

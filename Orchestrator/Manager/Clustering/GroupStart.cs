@@ -3,18 +3,17 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Says who a manager is that starts, before its log is opened.</summary>
+/// <summary>Determines a starting manager's Raft identity, before its log is opened.</summary>
 internal static class GroupStart
 {
     /// <summary>
-    /// A directory that holds a member says itself who it is. One that is empty or missing belongs to a new member of
-    /// the group that is there, also when it held another before: who has lost its log is never its former self.
+    /// A directory that holds a member provides the identity. An empty or missing directory always gets a new member
+    /// ID in the existing group: a member that has lost its log must never reuse its ID.
     /// </summary>
-    /// <param name="directory">of the log</param>
-    /// <param name="managers">where managers were last heard of, <c>ip:port</c>; not asked when the directory holds a
-    /// member</param>
+    /// <param name="directory">the log directory</param>
+    /// <param name="managers">last known manager addresses, <c>ip:port</c>; contacted only for a new member</param>
     /// <returns>for <see cref="Raft.RaftContext.IfNew"/>; null when the directory holds a member</returns>
-    /// <exception cref="GroupException">no leader answers, or it refuses</exception>
+    /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>
     public static async Task<NewMember?> PrepareAsync(
         string directory, GroupClient client, IEnumerable<string> managers, IdSource ids, CancellationToken ct)
     {
@@ -22,7 +21,7 @@ internal static class GroupStart
             return null;
         var group = await client.AskAsync(managers, ct);
         return new NewMember(
-            new MemberId((ulong)ids.NextNumber() | 1), // never nobody
+            new MemberId((ulong)ids.NextNumber() | 1), // never 0, which means no member
             new Membership { Incarnation = group.Incarnation });
     }
 }

@@ -4,8 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Clustering;
 
 /// <summary>
-/// The last door before the log: what is above the cluster's level does not pass, whoever forgot to ask. An older
-/// manager would stop at it, and with it perhaps the whole group.
+/// Rejects proposals whose format is above the cluster's level, in case a caller did not check. An older manager would
+/// stop at such an entry, which could cause a loss of quorum.
 /// </summary>
 internal sealed class LevelGuard(StateStore store, IProposer proposer) : IProposer
 {
@@ -22,7 +22,7 @@ internal sealed class LevelGuard(StateStore store, IProposer proposer) : IPropos
 
     public ValueTask ReadBarrierAsync(CancellationToken ct) => proposer.ReadBarrierAsync(ct);
 
-    /// <summary>The first slot of a <see cref="Transaction"/>.</summary>
+    /// <summary>Reads the first field of a serialized <see cref="Transaction"/>.</summary>
     private static long FormatOf(ReadOnlyMemory<byte> command)
     {
         var reader = new MessagePackReader(command);

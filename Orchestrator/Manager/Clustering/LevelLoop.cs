@@ -6,19 +6,17 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>
-/// Raises the cluster's level when the last manager was upgraded. For one time of office.
-/// </summary>
-/// <param name="node">leads for as long as the loop runs</param>
-/// <param name="proposer">fenced by that leadership; lets every format pass</param>
-/// <param name="rise">what takes this state to that level</param>
+/// <summary>Raises the cluster's level once all managers are upgraded. Runs for one leadership term.</summary>
+/// <param name="node">is the leader while the loop runs</param>
+/// <param name="proposer">fenced by that leadership; accepts every format</param>
+/// <param name="rise">creates the transaction that migrates a state to a level</param>
 internal sealed partial class LevelLoop(
     RaftNode node, StateStore store, IProposer proposer, Func<StateSnapshot, int, Transaction> rise, ILogger logger)
 {
-    /// <summary>Looks this often: connections change without a sign.</summary>
+    /// <summary>The polling interval: connection changes raise no event.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Ends only when cancelled: with the leadership.</summary>
+    /// <summary>Runs until cancelled, which happens when leadership is lost.</summary>
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RiseAsync, ct);
 
@@ -42,16 +40,16 @@ internal sealed partial class LevelLoop(
 }
 
 /// <summary>
-/// How high the cluster's level may be, see <see cref="StateSnapshot.Level"/>: what every manager reads. One that is
-/// away may be of any version, so nothing rises without it.
+/// Computes the highest <see cref="StateSnapshot.Level"/> that every manager can read. An unreachable manager may run
+/// any version, so it blocks the increase.
 /// </summary>
 internal static class LevelDecision
 {
-    /// <param name="status">as the leader sees the managers</param>
-    /// <returns>null: it stays as it is</returns>
+    /// <param name="status">the leader's view of the managers</param>
+    /// <returns>null if the level stays the same</returns>
     public static int? Next(MemberStatus status, StateSnapshot state)
     {
-        // Until then its first transaction is on its way: that was made for this very state.
+        // Until the leader's node exists, the cluster's first transaction is pending, and it assumes the current state.
         var isMade = status.Membership.Find(status.Self) is { } self && state.Node(new NodeId(self.Node)) is not null;
         var known = status.Membership.Members.Where(member => member.Id != status.Self)
             .Select(member => FormatOf(member, status)).Append(status.Format).Min();

@@ -4,24 +4,24 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Brings the group to what is wanted: a voter for each node whose role is manager, and nobody else.</summary>
+/// <summary>Reconciles the Raft membership: one voter for each node with the manager role, and no others.</summary>
 /// <remarks>
 /// <para>
-/// No step leaves fewer reachable voters than the group then needs. A forced demotion needs no exception from that:
-/// to remove a voter that cannot be reached never costs margin (the quorum gets smaller or stays), and a removal that
-/// leaves too few could not be agreed on anyway, since it needs those who are left. So force changes only what is
-/// wanted, and what cannot be done now is done when the others are back or are removed themselves.
+/// No step leaves fewer reachable voters than the new quorum. A forced demotion needs no exception: removing an
+/// unreachable voter never reduces fault tolerance (the quorum shrinks or stays), and a removal that leaves too few
+/// could not be committed anyway, because it needs the remaining voters. So force changes only the desired role. A
+/// blocked step runs once the unreachable voters return or are removed.
 /// </para>
 /// <para>
-/// A learner that cannot be reached stays: it counts for nothing, and is gone when its node is demoted or removed, or
-/// has come back as another member.
+/// An unreachable learner does not affect quorum. It stays until its node is demoted or removed, or rejoins as another
+/// member.
 /// </para>
 /// </remarks>
 internal static class ManagerDecider
 {
     private const string NotWanted = "its node is no longer a manager";
 
-    /// <summary>The next step; null when all is as it should be, or a learner has yet to catch up.</summary>
+    /// <summary>The next step; null when the membership is reconciled, or a learner has yet to catch up.</summary>
     public static ManagerStep? Next(ManagerView view)
     {
         var unwanted = view.Membership.Members.Where(member => !view.IsWanted(member)).ToArray();
@@ -37,14 +37,14 @@ internal static class ManagerDecider
             : null;
     }
 
-    /// <summary>A node that lost its disk is there as another member: the old one never comes back.</summary>
+    /// <summary>A node that lost its disk rejoins as another member. The old member never returns.</summary>
     private static Member? Replaced(ManagerView view) => Removable(view, view.Membership.Members
         .Where(member => !view.IsReachable(member) && view.OthersOf(member).Any(view.IsReachable)));
 
     private static Member? Removable(ManagerView view, IEnumerable<Member> members) =>
         members.FirstOrDefault(member => view.MarginWithout(member) >= 0);
 
-    /// <summary>Never costs margin: the learner can be reached, so it brings the vote that is needed more.</summary>
+    /// <summary>Never reduces fault tolerance: the reachable learner supplies any extra vote that is needed.</summary>
     private static Member? Promotable(ManagerView view) => view.Membership.Members
         .FirstOrDefault(member => !member.Votes && view.IsWanted(member) && view.IsReachable(member)
             && view.CaughtUp.Contains(member.Id) && !view.OthersOf(member).Any());
@@ -55,23 +55,23 @@ internal static class ManagerDecider
             + "Bring the unreachable managers back, or demote those that are permanently lost";
 }
 
-/// <summary>What the leader knows of the managers' group and of what is wanted of it.</summary>
+/// <summary>The leader's view of the actual and the desired Raft membership.</summary>
 internal sealed record ManagerView
 {
     /// <summary>
-    /// A learner that lacks no more entries than this is worth a try: the core counts exactly, bytes too, and refuses.
+    /// Promotion is attempted within this lag. The Raft core checks the exact lag, also in bytes, and may reject it.
     /// </summary>
-    private const ulong FewEntries = 1000;
+    private const ulong MaxLagEntries = 1000;
 
     public required Membership Membership { get; init; }
 
-    /// <summary>The member that leads and decides.</summary>
+    /// <summary>The leader.</summary>
     public required MemberId Self { get; init; }
 
-    /// <summary>The cluster's nodes by id; <see cref="NodeSpec.Role"/> is what is wanted.</summary>
+    /// <summary>The cluster's nodes by ID. <see cref="NodeSpec.Role"/> is the desired role.</summary>
     public required SortedMap<Node> Nodes { get; init; }
 
-    /// <summary>Other members that a connection stands to.</summary>
+    /// <summary>The other members to which the leader is connected.</summary>
     public ImmutableSortedSet<MemberId> Reachable { get; init; } = [];
 
     /// <summary>Members that have almost the whole log.</summary>
@@ -85,14 +85,14 @@ internal sealed record ManagerView
         Reachable = [.. status.Peers.Where(peer => peer.IsReachable).Select(peer => peer.Member.Id)],
         CaughtUp =
         [
-            .. status.Peers.Where(peer => peer.Match > 0 && peer.Match + FewEntries >= status.LastIndex)
+            .. status.Peers.Where(peer => peer.Match > 0 && peer.Match + MaxLagEntries >= status.LastIndex)
                 .Select(peer => peer.Member.Id),
         ],
     };
 
     public bool IsReachable(Member member) => member.Id == Self || Reachable.Contains(member.Id);
 
-    /// <summary>Whether its node is there and is to be a manager.</summary>
+    /// <summary>Whether the member's node exists and has the manager role.</summary>
     public bool IsWanted(Member member) => Nodes.GetValueOrDefault(member.Node)?.Spec.Role == NodeRole.Manager;
 
     /// <summary>Each node with the manager role is exactly one voter, and there are no other members.</summary>
@@ -100,15 +100,15 @@ internal sealed record ManagerView
         Membership.Members.All(member => member.Votes && IsWanted(member) && !OthersOf(member).Any())
         && Nodes.Values.Count(node => node.Spec.Role == NodeRole.Manager) == Membership.Voters();
 
-    /// <summary>Other memberships of the same node: it has lost its disk and come back.</summary>
+    /// <summary>Other members of the same node, which exist after it lost its disk and rejoined.</summary>
     public IEnumerable<Member> OthersOf(Member member) =>
         Membership.Members.Where(other => other.Node == member.Node && other.Id != member.Id);
 
-    /// <summary>How many more voters may fail when this member is gone; negative: nothing can be decided.</summary>
+    /// <summary>How many more voters may fail once this member is removed; negative means loss of quorum.</summary>
     public int MarginWithout(Member member) => QuorumMargin.Of(Membership.Remove(member.Id), IsReachable);
 }
 
-/// <summary>One step towards the managers that are wanted.</summary>
+/// <summary>One step toward the desired membership.</summary>
 internal abstract record ManagerStep
 {
     private ManagerStep()
@@ -118,26 +118,26 @@ internal abstract record ManagerStep
     /// <summary>The learner gets a vote.</summary>
     internal sealed record Promote(Member Member) : ManagerStep;
 
-    /// <summary>The member leaves the group for ever.</summary>
-    /// <param name="Why">for people</param>
+    /// <summary>The member is removed permanently.</summary>
+    /// <param name="Why">for the log</param>
     internal sealed record Remove(Member Member, string Why) : ManagerStep;
 
-    /// <summary>The leader itself is to go: another leads first, and removes it then.</summary>
+    /// <summary>The leader is to be removed: it transfers leadership, and the new leader removes it.</summary>
     internal sealed record HandOver(Member Self) : ManagerStep;
 
-    /// <summary>Nothing can be done about this now.</summary>
-    /// <param name="Why">for people: what is to be done, why it is not, what would help</param>
+    /// <summary>The change is blocked for now.</summary>
+    /// <param name="Why">for the operator: the pending change, why it is blocked, and the remedy</param>
     internal sealed record Wait(string Why) : ManagerStep;
 }
 
-/// <summary>The nodes' rows show where managers are.</summary>
+/// <summary>Keeps the manager addresses in the stored nodes in sync with the Raft membership.</summary>
 internal static class ManagerRows
 {
-    /// <summary>The rows whose address is not that of the node's member; empty for a node that has none.</summary>
+    /// <summary>The nodes whose manager address is outdated, corrected. A node without a member gets none.</summary>
     public static ImmutableArray<Node> Differing(ManagerView view, DateTimeOffset now)
     {
         var members = view.Membership.Members
-            .OrderBy(view.IsReachable) // a later one counts: the one that is there
+            .OrderBy(view.IsReachable) // the reachable member comes last and wins
             .Aggregate(ImmutableDictionary<string, Member>.Empty, (all, member) => all.SetItem(member.Node, member));
         return
         [
@@ -151,7 +151,7 @@ internal static class ManagerRows
         ];
     }
 
-    /// <summary>A member without an address is a single manager that has not said its own yet: its row knows.</summary>
+    /// <summary>A single manager's member may have no address yet; the node's stored address is kept then.</summary>
     private static string AddressOf(Node node, Member? member) =>
         member is null ? "" : member.Address.Length > 0 ? member.Address : node.ManagerAddress;
 }

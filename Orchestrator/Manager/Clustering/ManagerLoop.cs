@@ -7,12 +7,12 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Makes managers of the nodes that are to be managers, and of nobody else. For one time of office.</summary>
-/// <param name="node">leads for as long as the loop runs</param>
+/// <summary>Reconciles the Raft membership with the nodes' desired roles. Runs for one leadership term.</summary>
+/// <param name="node">is the leader while the loop runs</param>
 /// <param name="proposer">fenced by that leadership</param>
 internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProposer proposer, ILogger logger)
 {
-    /// <summary>Looks this often: connections and progress of learners change without a sign.</summary>
+    /// <summary>The polling interval: connection changes and learner progress raise no event.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
     /// <summary>A manager that has lost its data rejoins as a learner without a change to its node.</summary>
@@ -27,7 +27,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     private Membership? _settledMembers;
     private string _waiting = "";
 
-    /// <summary>Ends only when cancelled: with the leadership.</summary>
+    /// <summary>Runs until cancelled, which happens when leadership is lost.</summary>
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("managers", store, node.Time, logger) { Debounce = Period }.RunAsync(StepAsync, ct);
 

@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Events;
 
-/// <summary>Which events a client wants: all keys must fit, for each key one of its values.</summary>
-/// <param name="tasks">also of tasks, which Docker has none of: its clients get them only when they name them</param>
+/// <summary>A client's event filter. Every key must match with at least one of its values.</summary>
+/// <param name="tasks">include task events; Docker has none, so its clients get them only by filter</param>
 internal sealed class EventFilter(FilterSet filters, bool tasks)
 {
     private const string Task = "task";
@@ -15,7 +15,7 @@ internal sealed class EventFilter(FilterSet filters, bool tasks)
 
     public static readonly string[] Keys = ["type", "event", "scope", "label", .. Kinds];
 
-    /// <summary>What is about no object goes to all who have not asked for certain types or actions.</summary>
+    /// <summary>Daemon events have no object, so label and object filters do not apply to them.</summary>
     public bool Fits(EventDto one) =>
         (one.Type != Task || tasks || filters["type"].Contains(Task) || filters[Task].Count > 0)
         && filters.Any("type", type => type == one.Type)

@@ -6,7 +6,7 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Manager.Leader;
 
-/// <summary>What a controller needs from the outside.</summary>
+/// <summary>A controller's dependencies.</summary>
 public sealed record ControllerContext(
     StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Chance)
 {
@@ -14,8 +14,8 @@ public sealed record ControllerContext(
 }
 
 /// <summary>
-/// watch → decide → propose, for one controller. Runs as long as this manager leads. Changes that arrive while a
-/// proposal is under way gather, so a burst costs one more round, not one a change.
+/// watch → decide → propose, for one controller. Runs while this manager is the leader. Changes that arrive during a
+/// proposal are batched, so a burst costs one extra round instead of one per change.
 /// </summary>
 public sealed partial class ControllerLoop(IController controller, ControllerContext context, ILogger logger)
 {
@@ -68,14 +68,14 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
             ControllerInstruments.Decisions.Record(context.Time.GetElapsedTime(begin).TotalSeconds, _label);
             foreach (var part in parts)
                 proposals.Add(ProposeAsync(key, part, ct));
-            // Many decisions in a row would keep a thread that the log's own work may wait for.
+            // A long run of decisions would block a thread that Raft may need.
             await Task.Yield();
         }
         var refused = (await Task.WhenAll(proposals)).OfType<string>().Distinct(StringComparer.Ordinal).ToArray();
         _agenda.Settle(due, refused, _clock.Now);
     }
 
-    /// <returns>the key when its decision has had no effect, else null</returns>
+    /// <returns>the key if the proposal was rejected or failed; otherwise null</returns>
     private async Task<string?> ProposeAsync(string key, Transaction part, CancellationToken ct)
     {
         using var span = Spans.Start(controller.Name);

@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>A node on which a port that is published on every node leads to no task.</summary>
-/// <param name="Why">what the node says</param>
+/// <summary>A node on which a routing mesh port reaches no task.</summary>
+/// <param name="Why">the reason that the node reports</param>
 internal sealed record ClosedPorts(Node Node, string Why)
 {
     public static IEnumerable<ClosedPorts> Of(StateSnapshot state, Service service)
@@ -22,7 +22,7 @@ internal sealed record ClosedPorts(Node Node, string Why)
                         yield return new ClosedPorts(node, taken);
     }
 
-    /// <summary>Why it carries no networks at all; null when it does.</summary>
+    /// <summary>Why the node has no overlay networking; null if it works.</summary>
     public static string? ProblemOf(Node node) =>
         node.Description.Networking is { Error: "" } ? null : NetworkRefusals.Node(node).What;
 }

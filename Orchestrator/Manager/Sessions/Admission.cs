@@ -9,7 +9,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Lets hosts in, renews what lets them stay, and sees them off.</summary>
+/// <summary>Handles node joins, certificate renewals and leaves.</summary>
 internal sealed partial class Admission(DispatchingContext context, NodeWriter nodes, ILogger logger)
 {
     private const int MaxHostnameLength = 253;
@@ -17,7 +17,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     private const int JoinBurst = 100;
     private const double JoinsPerSecond = 20;
 
-    private static readonly TimeSpan ConfirmLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ConfirmTimeout = TimeSpan.FromSeconds(5);
 
     private readonly TokenBucket _joins = new(JoinBurst, JoinsPerSecond, context.Time);
 
@@ -34,7 +34,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     }
 
     /// <summary>Creates the node and its certificate; the token decides the role.</summary>
-    /// <exception cref="RefusedException">with what the host's user should know</exception>
+    /// <exception cref="RefusedException">with a message for the host's user</exception>
     public async Task<JoinResponse> JoinAsync(JoinRequest request, CancellationToken ct)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -52,7 +52,7 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             var peer = new PeerIdentity(id, role, cluster.Id);
             var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
             var applied = await context.Proposer.ProposeAsync(
-                // The cluster's row holds the tokens: none is good after its rotation.
+                // The cluster object holds the tokens, so a concurrent token rotation rejects this join.
                 Transaction.Of(
                     Change.Require(cluster),
                     earlier is null
@@ -68,11 +68,11 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     }
 
     /// <summary>
-    /// Makes the next certificate of a node, in the role that the cluster gives it now. A manager stays one until it
-    /// has left the managers' group: without the certificate it could not take part in its own farewell.
+    /// Issues a node's next certificate, for its current role. A demoted manager keeps the manager role until it has
+    /// left the Raft group, because it needs that certificate to take part in its own removal.
     /// </summary>
-    /// <exception cref="RefusedException">with what the host's user should know</exception>
-    /// <exception cref="ProposalException">the managers cannot confirm what is known here</exception>
+    /// <exception cref="RefusedException">with a message for the host's user</exception>
+    /// <exception cref="ProposalException">the read barrier failed</exception>
     public async Task<JoinResponse> RenewAsync(PeerIdentity peer, RenewRequest request, CancellationToken ct)
     {
         await ConfirmAsync(ct);
@@ -85,14 +85,14 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         return new JoinResponse { NodeId = peer.NodeId, ClusterId = cluster.Id, Certificate = certificate };
     }
 
-    /// <exception cref="RefusedException">it is no manager, or not any more</exception>
+    /// <exception cref="RefusedException">the peer is not currently a manager</exception>
     public void RequireManager(PeerIdentity peer)
     {
         if (!peer.IsManager || RoleOf(peer.NodeId) != NodeRole.Manager)
             throw Refused(StatusCodes.Status403Forbidden, "this operation is restricted to managers of this cluster");
     }
 
-    /// <summary>The node goes on purpose: it is down at once. Its row stays until someone removes it.</summary>
+    /// <summary>Marks a leaving node as down at once. It stays in the store until a user removes it.</summary>
     public async Task LeaveAsync(NodeId id, CancellationToken ct)
     {
         var hasExclusive = context.Store.Current.TasksOn(id).Values
@@ -102,10 +102,8 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         LogLeft(logger, id);
     }
 
-    /// <summary>
-    /// The host could not become what it joined as: its row goes, and with it its place in the managers' group.
-    /// </summary>
-    /// <exception cref="RefusedException">it has become a node: it must leave as one</exception>
+    /// <summary>Undoes a join that the host could not complete: removes the node, and thus its Raft member.</summary>
+    /// <exception cref="RefusedException">the node is already in use, so it must leave instead</exception>
     public async Task WithdrawAsync(NodeId id, CancellationToken ct)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -179,13 +177,13 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     }
 
     /// <summary>
-    /// Nothing is proposed, so nothing else would notice that another manager leads by now and has demoted the node.
+    /// A renewal proposes nothing, so it needs a read barrier to detect that a newer leader has demoted the node.
     /// </summary>
     private async Task ConfirmAsync(CancellationToken ct)
     {
-        if (!await context.Proposer.TryReadBarrierAsync(ConfirmLimit, context.Time, ct))
+        if (!await context.Proposer.TryReadBarrierAsync(ConfirmTimeout, context.Time, ct))
             throw Refused(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
-                + $"within {ConfirmLimit.TotalSeconds:0} s: try again");
+                + $"within {ConfirmTimeout.TotalSeconds:0} s: try again");
     }
 
     private NodeRole? RoleOf(NodeId id) =>

@@ -3,14 +3,14 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Whose session has something to send after a change of the state. Pure.</summary>
+/// <summary>Finds the nodes whose sessions have something to send after a state change. Pure.</summary>
 internal static class AffectedNodes
 {
     /// <param name="onNewTask">receives the node of each new task that replaces none, instead of the result</param>
     /// <returns>null = every node</returns>
     public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change, Action<NodeId>? onNewTask = null)
     {
-        // With a higher level the nodes' rows may say more.
+        // At a higher level, the stored nodes may hold more fields.
         if (change.Keys is not { } keys || before.Level != change.Snapshot.Level)
             return null;
         var nodes = new HashSet<NodeId>();
@@ -24,7 +24,7 @@ internal static class AffectedNodes
                     return null;
                 case Table.Nodes when ManagerAddress(before, key) != ManagerAddress(change.Snapshot, key):
                     return null;
-                // More nodes give signs of life less often.
+                // The heartbeat period grows with the number of nodes.
                 case Table.Nodes when before.SilenceLimits.Heartbeat != change.Snapshot.SilenceLimits.Heartbeat:
                     return null;
                 case Table.Nodes:
@@ -65,8 +65,8 @@ internal static class AffectedNodes
     private static string ManagerAddress(StateSnapshot state, ChangedKey key) =>
         state.Node(new NodeId(key.Key))?.ManagerAddress ?? "";
 
-    // The echo of an agent's own report concerns nobody. A desired state never comes back to an earlier one,
-    // so comparing states some changes apart misses nothing.
+    // An agent's own status report affects no session. A desired state never moves backward,
+    // so comparing snapshots that are several changes apart misses nothing.
     private static NodeId? NodeOf(StateSnapshot before, StateSnapshot after, string id, out bool isNew)
     {
         var (old, now) = (before.Task(new TaskId(id)), after.Task(new TaskId(id)));

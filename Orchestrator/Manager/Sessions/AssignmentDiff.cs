@@ -10,17 +10,15 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// What a node's agent has been told: its tasks as they were then. What a task runs never changes and its status comes
-/// from the agent itself, so only the desired state, the suspension and the port detection can differ. The stop grace
-/// period is sent with them.
+/// The tasks as last sent to a node's agent. A task's spec never changes and its status comes from the agent, so only
+/// the desired state, the suspension and the port detection can differ. The stop grace period is sent with them.
 /// </summary>
-/// <param name="Tasks">of the node</param>
-/// <param name="Held">those that were told to run on, whatever was wanted of them</param>
+/// <param name="Held">the tasks that were sent as running, regardless of their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
 {
     public static AssignmentView Nothing { get; } = new(TaskMap.Empty, []);
 
-    /// <summary>The cluster's log format then. A higher one can change how running tasks are supervised.</summary>
+    /// <summary>The cluster's level at that time. A higher one can change how running tasks are supervised.</summary>
     public int Level { get; init; }
 
     /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
@@ -35,14 +33,14 @@ internal readonly record struct PortWatch(PortDetection Mode, ulong TrialRevisio
         service is not null && UpdateTrials.AppliesTo(service, template) ? service.Revision : 0;
 }
 
-/// <summary>The tasks to send and to withdraw, and what the agent knows then.</summary>
+/// <summary>The tasks to send and to withdraw, and the agent's resulting view.</summary>
 internal sealed record AssignmentDelta(
     ImmutableArray<Assignment> Put, ImmutableArray<TaskId> Removed, AssignmentView Next)
 {
     public bool IsEmpty => Put.IsEmpty && Removed.IsEmpty;
 
     /// <param name="last">number of the session's last set; 0 for none: the next one is complete</param>
-    /// <returns>null: there is nothing to say</returns>
+    /// <returns>null if there is nothing to send</returns>
     public AssignmentSet? ToSet(ulong last) => last > 0 && IsEmpty
         ? null
         : new AssignmentSet
@@ -51,13 +49,13 @@ internal sealed record AssignmentDelta(
         };
 }
 
-/// <summary>Compares what an agent was told with the state. Pure.</summary>
+/// <summary>Compares the assignments last sent to an agent with the current state. Pure.</summary>
 internal static class AssignmentDiff
 {
-    /// <param name="isHeld">the task is to run on for now, whatever is wanted of it</param>
-    /// <param name="isOlderAgent">it lacks <see cref="AgentAbilities.Teams"/></param>
-    /// <param name="lacksPods">it lacks <see cref="AgentAbilities.Pods"/></param>
-    /// <param name="lacksDrivers">it lacks <see cref="AgentAbilities.SecretDrivers"/></param>
+    /// <param name="isHeld">whether a task must keep running for now, regardless of its desired state</param>
+    /// <param name="isOlderAgent">the agent lacks <see cref="AgentAbilities.Teams"/></param>
+    /// <param name="lacksPods">the agent lacks <see cref="AgentAbilities.Pods"/></param>
+    /// <param name="lacksDrivers">the agent lacks <see cref="AgentAbilities.SecretDrivers"/></param>
     public static AssignmentDelta Between(
         AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false,
         bool lacksPods = false, bool lacksDrivers = false)
@@ -71,19 +69,19 @@ internal static class AssignmentDiff
             outdated = outdated.Union(view.Tasks.Keys);
         if (outdated.Count > 0)
             changed = changed.Union(outdated).Order(StringComparer.Ordinal);
-        // What is held may be let go without a change.
+        // A held stop can be released without a change to the task.
         foreach (var key in held.IsEmpty ? changed : changed.Union(held).Order(StringComparer.Ordinal))
         {
-            var told = ToldOf(view.Tasks.GetValueOrDefault(key), view.Held.Contains(key));
+            var sent = StateToSend(view.Tasks.GetValueOrDefault(key), view.Held.Contains(key));
             var task = tasks.GetValueOrDefault(key);
-            var runsOn = task is not null && IsToStop(task) && isHeld(task.Id);
-            var hasNews = outdated.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
+            var keepsRunning = task is not null && IsToStop(task) && isHeld(task.Id);
+            var hasChanged = outdated.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
                 || task?.StartsAfter != view.Tasks.GetValueOrDefault(key)?.StartsAfter
-                || (task?.Suspension is not null && runsOn != view.Held.Contains(key));
-            held = runsOn ? held.Add(key) : held.Remove(key);
-            if (task is null && told is not null)
+                || (task?.Suspension is not null && keepsRunning != view.Held.Contains(key));
+            held = keepsRunning ? held.Add(key) : held.Remove(key);
+            if (task is null && sent is not null)
                 removed.Add(new TaskId(key));
-            else if (ToldOf(task, runsOn) is { } desired && (desired != told || hasNews))
+            else if (StateToSend(task, keepsRunning) is { } desired && (desired != sent || hasChanged))
             {
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
                 var mustStop = desired < TaskState.Shutdown
@@ -92,7 +90,7 @@ internal static class AssignmentDiff
                         || (lacksDrivers && NeedsDrivers(task!, state)));
                 put.Add(assignment with
                 {
-                    Desired = mustStop ? TaskState.Shutdown : desired, DefersSuspension = runsOn,
+                    Desired = mustStop ? TaskState.Shutdown : desired, DefersSuspension = keepsRunning,
                 });
             }
         }
@@ -136,11 +134,9 @@ internal static class AssignmentDiff
         ? PortDetection.None
         : TargetPorts.DetectionOf(state, task);
 
-    /// <summary>
-    /// The state that the agent is told to bring the task to. That it is to end by itself is nothing to its node.
-    /// </summary>
-    /// <returns>null: it is told nothing</returns>
-    private static TaskState? ToldOf(ServiceTask? task, bool isHeld) => task switch
+    /// <summary>The desired state to send to the agent. Complete is sent as Running.</summary>
+    /// <returns>null if the task is not sent</returns>
+    private static TaskState? StateToSend(ServiceTask? task, bool isHeld) => task switch
     {
         null => null,
         _ when !IsAssigned(task) => null,
@@ -182,14 +178,14 @@ internal static class AssignmentDiff
     /// <summary>Ended tasks stay assigned until they are deleted: their containers hold logs.</summary>
     public static bool IsAssigned(ServiceTask task) => task.Status.State >= TaskState.Assigned;
 
-    /// <summary>It has a container, or needs none any more: credentials of a registry are of no use there.</summary>
+    /// <summary>The task has its container or no longer needs one, so it needs no registry credentials.</summary>
     private static bool IsPrepared(ServiceTask task) =>
         task.Status.State >= TaskState.Ready || task.Desired > TaskState.Complete;
 
     private static Assignment AssignmentOf(ServiceTask task, StateSnapshot state, NodeId node)
     {
         var spec = state.SpecOf(task);
-        // What is no part of the template counts as it is now, also for a task of an older revision.
+        // Settings outside the template come from the current service, also for tasks of older revisions.
         var service = state.Service(task.ServiceId);
         var ports = spec.Endpoint?.Ports ?? [];
         return new Assignment

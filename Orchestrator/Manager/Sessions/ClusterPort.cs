@@ -8,7 +8,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Makes a Kestrel listener the cluster's port: HTTP/2 over mutual TLS.</summary>
+/// <summary>Configures a Kestrel listener as the cluster port: HTTP/2 over mutual TLS.</summary>
 public static partial class ClusterPort
 {
     private const int StreamsPerNode = 1000;
@@ -18,7 +18,7 @@ public static partial class ClusterPort
     public static void Listen(ListenOptions listen, LiveIdentity identity, TimeProvider clock, ILogger logger)
     {
         var limits = listen.KestrelServerOptions.Limits.Http2;
-        limits.MaxStreamsPerConnection = StreamsPerNode; // one session, and each reading of logs
+        limits.MaxStreamsPerConnection = StreamsPerNode; // one for the session, and one per log stream
         limits.KeepAlivePingDelay = TimeSpan.FromSeconds(10);
         limits.KeepAlivePingTimeout = TimeSpan.FromSeconds(10);
         // A node stream may be stalled by its reader indefinitely, and HTTP/2 has no such setting for one request.

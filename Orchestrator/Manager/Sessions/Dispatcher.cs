@@ -7,13 +7,13 @@ using Orchestrator.Manager.Sessions.Networks;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// The manager side of the agent protocol, for as long as this manager leads: make one for each leadership,
-/// and run it once. It serves nobody before <see cref="RunAsync"/> and after it.
+/// The manager side of the agent protocol. Create one for each leadership term, and run it once. It serves agents only
+/// while <see cref="RunAsync"/> is running.
 /// </summary>
 public sealed class Dispatcher
 {
-    /// <summary>A node takes some 50 ms to put a change into force, however small it is.</summary>
-    private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(50);
+    /// <summary>A node takes about 50 ms to apply a change, however small it is.</summary>
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly DispatchingContext _context;
     private readonly SessionsContext _shared;
@@ -21,7 +21,7 @@ public sealed class Dispatcher
     private readonly DataPathMonitor _dataPaths;
     private readonly AssignmentPacer _pacer;
     private readonly ILogger _logger;
-    private readonly Signal _spread;
+    private readonly Signal _broadcast;
     private readonly Signal _handover;
     private readonly Lock _publishing = new();
     private CancellationToken _life = new(canceled: true);
@@ -31,7 +31,7 @@ public sealed class Dispatcher
         _context = context;
         _logger = logger;
         _pacer = new AssignmentPacer(context.Time);
-        _spread = new Signal(context.Time);
+        _broadcast = new Signal(context.Time);
         _handover = new Signal(context.Time);
         var sessions = new SessionTable(context.Time);
         _shared = new SessionsContext(
@@ -40,7 +40,7 @@ public sealed class Dispatcher
         Clones = new CloneGuard(_shared);
         _liveness = new LivenessLoop(context, sessions, _shared.Nodes, logger)
         {
-            Looked = ct => Task.WhenAll(Guests.ForgetLostAsync(ct), Clones.ForgetGoneAsync(ct)),
+            AfterCheck = ct => Task.WhenAll(Guests.ForgetLostAsync(ct), Clones.ForgetGoneAsync(ct)),
         };
         _dataPaths = new DataPathMonitor(context, _shared.Nodes);
         Admission = new Admission(context, _shared.Nodes, logger);
@@ -70,7 +70,7 @@ public sealed class Dispatcher
         _life = life.Token;
         Task[] loops =
         [
-            WatchAsync(first, life.Token), SpreadAsync(first.Routes, life.Token), _shared.Held.RunAsync(life.Token),
+            WatchAsync(first, life.Token), BroadcastAsync(first.Routes, life.Token), _shared.Held.RunAsync(life.Token),
             _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token), ExpireHandoversAsync(life.Token),
             _dataPaths.RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
             _pacer.RunAsync(_shared.Sessions, life.Token),
@@ -81,19 +81,19 @@ public sealed class Dispatcher
         }
         finally
         {
-            // First: each agent that hears of it at once has a session with the next leader that much earlier.
+            // First, so that the agents connect to the next leader as early as possible.
             _shared.Sessions.Stop("this manager is no longer the leader");
             await life.CancelAsync();
             await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary><see cref="DispatchingContext.ManagerAddresses"/> gives others: the agents are told.</summary>
+    /// <summary>Sends the changed <see cref="DispatchingContext.ManagerAddresses"/> to the agents.</summary>
     public void ManagersChanged() => _shared.Sessions.Nudge(_shared.Sessions.Nodes);
 
     /// <summary>Serves a node's session until it ends.</summary>
     /// <param name="address">IP address the agent connects from</param>
-    /// <returns>true when the agent was told everything, false when the streams were given up</returns>
+    /// <returns>true if all messages were sent, false if the streams were abandoned</returns>
     internal async Task<bool> ServeAsync(NodeId node, string address, DuplexStreams streams, CancellationToken ct)
     {
         var session = _shared.Sessions.Open(node, address);
@@ -153,7 +153,7 @@ public sealed class Dispatcher
             _shared.Held.Begin(before, next);
             _shared.Table = next;
             if (next.Version != before.Version)
-                _spread.Set();
+                _broadcast.Set();
             if (!next.Handovers.IsEmpty)
                 _handover.Set();
             return next;
@@ -165,25 +165,23 @@ public sealed class Dispatcher
         while (true)
         {
             await _handover.WaitAsync(ct);
-            await Task.Delay(Gathering, _context.Time, ct);
+            await Task.Delay(BatchDelay, _context.Time, ct);
             Publish(state: null);
         }
     }
 
-    /// <summary>
-    /// Tells the nodes what is new in the networks: the first change at once, and what comes soon after it together.
-    /// </summary>
-    /// <param name="told">not their table, which would keep an old state in memory</param>
-    private async Task SpreadAsync(Routes told, CancellationToken ct)
+    /// <summary>Sends network changes to the nodes: the first at once, and those that follow in batches.</summary>
+    /// <param name="sent">the routes last sent; their whole table would keep an old state in memory</param>
+    private async Task BroadcastAsync(Routes sent, CancellationToken ct)
     {
         while (true)
         {
-            await _spread.WaitAsync(ct);
+            await _broadcast.WaitAsync(ct);
             var next = _shared.Table;
-            var news = new RouteNews(told, next);
+            var news = new RouteImpact(sent, next);
             await _shared.Sessions.NudgeInBatchesAsync(_shared.Sessions.Nodes.Where(news.Concerns).ToHashSet());
-            told = next.Routes;
-            await Task.Delay(Gathering, _context.Time, ct);
+            sent = next.Routes;
+            await Task.Delay(BatchDelay, _context.Time, ct);
         }
     }
 }

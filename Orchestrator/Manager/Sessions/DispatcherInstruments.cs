@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>What the leader counts of its talk with the nodes.</summary>
+/// <summary>The leader's metrics for agent sessions.</summary>
 internal static class DispatcherInstruments
 {
     public static readonly UpDownCounter<long> Sessions = Instruments.Present(
@@ -20,7 +20,7 @@ internal static class DispatcherInstruments
         "Scheduling delay is the time a task takes to go from NEW to RUNNING state.");
 
     /// <param name="before">the state that the changes were decided on</param>
-    /// <param name="written">of tasks</param>
+    /// <param name="written">the committed task changes</param>
     public static void CountStatuses(StateSnapshot before, ImmutableArray<Change> written)
     {
         Statuses.Add(written.Length);

@@ -3,11 +3,11 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>What the manager side of the agent protocol needs from the outside.</summary>
+/// <summary>The dispatcher's dependencies.</summary>
 public sealed record DispatchingContext(StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids)
 {
     /// <summary>
-    /// <c>ip:port</c> of every manager, for the agents' next connection. Whoever knows that it has changed says
+    /// <c>ip:port</c> of every manager, for the agents' next connection. When the list changes, call
     /// <see cref="Dispatcher.ManagersChanged"/>.
     /// </summary>
     public Func<ImmutableArray<string>> ManagerAddresses { get; init; } = static () => [];
@@ -15,13 +15,13 @@ public sealed record DispatchingContext(StateStore Store, IProposer Proposer, Ti
     /// <summary>The <c>tcp://</c> addresses of the API, for tasks with a service account.</summary>
     public Func<StateSnapshot, ImmutableArray<string>> ApiHosts { get; init; } = static _ => [];
 
-    /// <summary>Is the node a member of the managers' group (still)? Then it needs a manager's certificate.</summary>
+    /// <summary>Whether the node is still a Raft member, and therefore needs a manager certificate.</summary>
     public Func<NodeId, bool> IsMember { get; init; } = static _ => false;
 
-    /// <summary>Told to the agents, so that they do not obey a former leader after a later one.</summary>
+    /// <summary>Sent to the agents, so that they can reject a stale leader.</summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>Of the leadership that all this belongs to.</summary>
+    /// <summary>The Raft term of this leadership.</summary>
     public ulong Term { get; init; }
 
     /// <summary>Id of this manager's own node; empty when unknown.</summary>

@@ -13,7 +13,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>What the cluster's TLS port serves to nodes: <see cref="ClusterPaths"/>.</summary>
+/// <summary>The endpoints that the cluster port serves to nodes: see <see cref="ClusterPaths"/>.</summary>
 public static class DispatchingEndpoints
 {
     private const int MaxBodyBytes = 64 * 1024;
@@ -139,7 +139,7 @@ public static class DispatchingEndpoints
         var streams = new DuplexStreams(context.Request.BodyReader, context.Response.Body);
         context.Response.ContentType = ClusterPaths.BodyType;
         await context.Response.StartAsync(ct);
-        // The dispatcher ends its sessions itself, and says why.
+        // The dispatcher closes its sessions itself, and sends the reason.
         if (!await dispatcher.ServeAsync(peer.NodeId, AddressOf(context), streams, context.RequestAborted))
             context.Abort();
     }
@@ -157,7 +157,7 @@ public static class DispatchingEndpoints
         }
         catch (Exception e) when (e is OperationCanceledException or ChannelClosedException)
         {
-            // The reader has left, or the agent has: the same answer as for one who comes too late.
+            // The reader or the agent disconnected: respond as for a late upload.
         }
         throw new RefusedException(StatusCodes.Status404NotFound, "this log stream has no reader");
     }

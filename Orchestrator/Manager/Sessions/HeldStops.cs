@@ -4,18 +4,18 @@ using Orchestrator.Manager.Sessions.Networks;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Tasks that are to stop while nodes may still send them new connections: their own node is not told before all of
-/// those have said that they do not any more, or before the time for that is over. Having no session frees no node from
-/// that: its kernel goes on sending while its daemon restarts or renews its certificate.
+/// Delays stopping tasks to which nodes may still route new connections. The stop is sent once all those nodes have
+/// acknowledged the new routes, or have timed out. A node without a session is awaited too: its kernel keeps routing
+/// while its daemon restarts or renews its certificate.
 /// </summary>
 internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
 {
-    /// <summary>For a node to answer, from its session on: some seconds are what a busy host takes.</summary>
+    /// <summary>The timeout per node, counted while it has a session. A busy host needs a few seconds.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// For all nodes together. One without a session is back or down before, mostly long before; but a daemon that ends
-    /// again and again would hold up everybody's updates.
+    /// The overall timeout. A node without a session normally reconnects or is marked down much sooner, but a daemon in
+    /// a crash loop would otherwise block all updates.
     /// </summary>
     public static readonly TimeSpan LongestLimit = TimeSpan.FromMinutes(1);
 
@@ -31,7 +31,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             return _held.ContainsKey(task) || _table?.Retains(task) == true;
     }
 
-    /// <summary>Takes up what is to stop since the table before: call it before sessions see the next one.</summary>
+    /// <summary>Holds the stops that are new in the next table. Call it before sessions see that table.</summary>
     /// <param name="before">null when a leadership begins</param>
     public void Begin(RouteTable? before, RouteTable next)
     {
@@ -60,11 +60,11 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             _table = next;
     }
 
-    /// <summary>The node goes by the table of that version.</summary>
+    /// <summary>Records that the node has applied the route table of that version.</summary>
     public void Acknowledge(NodeId node, ulong version) => Release(
         held => held.Version <= version && held.Awaited.Remove(node) && held.Awaited.Count == 0);
 
-    /// <summary>Until cancelled: lets go what was held for long enough.</summary>
+    /// <summary>Releases stops that have timed out, until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
@@ -77,7 +77,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         }
     }
 
-    /// <summary>Waits no longer for those that had the time to answer.</summary>
+    /// <summary>Stops waiting for the nodes that have timed out.</summary>
     public void GiveUp() => Release(held =>
     {
         if (LeftOf(held) > TimeSpan.Zero)
@@ -91,7 +91,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
 
     private TimeSpan LeftOf(HeldStop held) => held.Patience - clock.GetElapsedTime(held.Since);
 
-    /// <summary>Of the time that the node has; one without a session has all of it before it.</summary>
+    /// <summary>The node's remaining time. Its own timeout does not run while it has no session.</summary>
     private TimeSpan LeftFor(NodeId node, HeldStop held)
     {
         var all = LongestLimit - clock.GetElapsedTime(held.Since);
@@ -123,13 +123,13 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         sessions.Nudge(nodes);
     }
 
-    /// <summary>Tasks that served others until now; they go on running until their node is told.</summary>
+    /// <summary>Tasks that have just stopped serving. They keep running until their node receives the stop.</summary>
     private static IEnumerable<RoutedTask> Leaving(RouteTable? before, RouteTable next) =>
         MapDifference.Between((before?.Routes ?? Routes.None).Services, next.Routes.Services)
             .Where(service => service.After is not null)
             .SelectMany(service => MapDifference.Between(
                 (service.Before ?? ServiceRoutes.None).Tasks, service.After!.Tasks))
-            // One that the table before has not may be sent to: a leadership begins, or its node was down and is back.
+            // A task missing from the previous table may get traffic: after an election, or when its node comes back.
             .Where(task => task.After is { Serves: false }
                 && (task.Before?.Serves ?? next.State.Task(task.After.Id)!.Status.State == TaskState.Running))
             .Select(task => task.After!);
@@ -139,26 +139,26 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     {
         var service = table.Routes.Services[id.Value];
         return table.State.Nodes.Values
-            .Where(node => MaySend(node) && service.IsToldWith(table.CarriedBy(node.Id)))
+            .Where(node => MaySend(node) && service.IsVisibleTo(table.CarriedBy(node.Id)))
             .Select(node => node.Id);
     }
 
     private static bool MaySend(Node? node) =>
         RouteChanges.IsReached(node) && node!.Description.Networking is not null;
 
-    /// <summary>Of tasks of one service.</summary>
+    /// <summary>The held tasks of one service.</summary>
     private sealed class HeldStop(ulong version, long since, HashSet<NodeId> awaited)
     {
-        /// <summary>Of the first table in which they serve nobody.</summary>
+        /// <summary>The version of the first table in which the tasks no longer serve.</summary>
         public ulong Version => version;
 
-        /// <summary>By the timestamps of the clock.</summary>
+        /// <summary>A timestamp of the clock.</summary>
         public long Since => since;
 
-        /// <summary>For so long nobody is given up; then each node's own time counts.</summary>
+        /// <summary>No node times out before this much time has elapsed; then each node's timeout is checked.</summary>
         public TimeSpan Patience { get; set; } = Limit;
 
-        /// <summary>Who may still send to them.</summary>
+        /// <summary>The nodes that may still route to the tasks.</summary>
         public HashSet<NodeId> Awaited => awaited;
 
         public required ImmutableArray<ServiceTask> Tasks { get; init; }

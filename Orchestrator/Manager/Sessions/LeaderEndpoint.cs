@@ -10,12 +10,12 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Tells agents when another manager leads: one that is lost without a word cannot say so itself.</summary>
+/// <summary>Notifies agents of a new leader, because a crashed or partitioned leader cannot do so.</summary>
 public static class LeaderEndpoint
 {
     /// <param name="routes">of the cluster port only</param>
-    /// <param name="next">the first leader that is known here of a later term than the given one; null when this
-    /// manager takes no part in the group, or not any more</param>
+    /// <param name="next">waits for a leader of a later term than the given one; returns null if this manager is not
+    /// currently a Raft member</param>
     public static void Map(
         IEndpointRouteBuilder routes, Func<ulong, CancellationToken, Task<LeaderNotice?>> next) =>
         routes.MapGet(ClusterPaths.Leader, context => ServeAsync(context, next)).Requires(Verb.Read, "leader");

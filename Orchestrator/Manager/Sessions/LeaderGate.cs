@@ -3,13 +3,13 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Lets calls through while this manager leads; else says who does.</summary>
+/// <summary>Serves requests while this manager is the leader; otherwise rejects them with a leader hint.</summary>
 /// <param name="leading">the dispatcher of this leadership; null while this manager does not lead</param>
 /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
 internal sealed class LeaderGate(Func<Dispatcher?> leading, Func<string> leaderAddress)
 {
-    /// <param name="handle">its token is cancelled when the caller has gone, and when the leadership is lost</param>
-    /// <exception cref="RefusedException">this manager does not lead, or not any more</exception>
+    /// <param name="handle">its token is cancelled when the client disconnects or leadership is lost</param>
+    /// <exception cref="RefusedException">this manager is not, or is no longer, the leader</exception>
     public async Task PassAsync(HttpContext context, Func<Dispatcher, CancellationToken, Task> handle)
     {
         var gone = context.RequestAborted;

@@ -5,14 +5,14 @@ using Orchestrator.Manager.Sessions.Volumes;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>What becomes of a node's row when the node is heard of, or is not. Pure; null = nothing changes.</summary>
+/// <summary>Node status transitions for connects and missed heartbeats. Pure; null means no change.</summary>
 internal static class NodeChanges
 {
     public const string HeartbeatFailure = "heartbeat failure";
 
     /// <summary>The node has a session.</summary>
     /// <param name="address">IP address that the manager sees</param>
-    /// <param name="state">managers are told no more of the node than all of them can read</param>
+    /// <param name="state">its level limits the stored fields to those that all managers can read</param>
     public static Node? Connected(
         Node node, NodeDescription description, string address, DateTimeOffset now, StateSnapshot state)
     {
@@ -45,8 +45,8 @@ internal static class NodeChanges
             };
     }
 
-    /// <summary>Not heard of for some time: it may be back at once, or lost.</summary>
-    /// <param name="hasHungUp">its host has ended the session</param>
+    /// <summary>The node has missed heartbeats, but is not yet considered down.</summary>
+    /// <param name="hasHungUp">the node's host closed the session</param>
     public static Node? Suspect(Node node, bool hasHungUp, DateTimeOffset now)
     {
         if (!node.IsReady)
@@ -61,13 +61,13 @@ internal static class NodeChanges
         return node with { Status = status, Meta = node.Meta.Touched(now) };
     }
 
-    /// <summary>Not heard of for so long that it counts as lost.</summary>
-    /// <param name="hasHungUp">its host has ended the session</param>
+    /// <summary>The node's heartbeat timeout has expired.</summary>
+    /// <param name="hasHungUp">the node's host closed the session</param>
     public static Node? Lost(Node node, bool hasHungUp, DateTimeOffset now) => hasHungUp || node.Status.HasNoDaemon
         ? Down(node, $"{HeartbeatFailure}; {ReleasedTexts.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
         : Down(node, HeartbeatFailure, now);
 
-    /// <summary>It has stopped its tasks before it said farewell.</summary>
+    /// <summary>The node has left the cluster, after stopping its tasks.</summary>
     public static Node? Gone(Node node, bool hasExclusiveTasks, DateTimeOffset now)
     {
         var gone = Down(node, ReleasedTexts.NodeLeft, now, NodeConditions.Left);

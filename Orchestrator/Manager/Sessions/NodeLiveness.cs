@@ -5,49 +5,49 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Which nodes have been silent for too long.</summary>
-/// <param name="Suspects">those that get no new tasks from now on</param>
-/// <param name="Fenced">those that have stopped their exclusive tasks by now</param>
+/// <summary>The nodes that have missed heartbeats.</summary>
+/// <param name="Suspects">nodes that get no new tasks from now on</param>
+/// <param name="Fenced">nodes that must have stopped their exclusive tasks by now</param>
 internal sealed record LivenessVerdict(
     ImmutableArray<NodeId> Suspects, ImmutableArray<NodeId> Lost, ImmutableArray<NodeId> Fenced);
 
-/// <summary>The last sign of life of a node.</summary>
-/// <param name="HasHungUp">its host has ended the session since: the daemon has stopped, and the host is there</param>
-internal readonly record struct LastSign(DateTimeOffset At, bool HasHungUp = false);
+/// <summary>A node's last heartbeat.</summary>
+/// <param name="HasHungUp">the host has closed the session since: the daemon has stopped, but the host is up</param>
+internal readonly record struct LastBeat(DateTimeOffset At, bool HasHungUp = false);
 
-/// <summary>When the manager last heard of each node, by node id. At its start it has heard nothing.</summary>
-/// <param name="StartedAt">when this manager began to listen</param>
-internal sealed record SignsOfLife(IReadOnlyDictionary<string, LastSign> LastSeen, DateTimeOffset StartedAt)
+/// <summary>The last heartbeat of each node, by node ID. Empty when the leadership begins.</summary>
+/// <param name="StartedAt">when this manager began to receive heartbeats</param>
+internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastBeat> LastSeen, DateTimeOffset StartedAt)
 {
-    /// <summary>The nodes there were at the start: times in their rows are by the clock of another manager.</summary>
+    /// <summary>The nodes that existed at the start. Their stored times are from another manager's clock.</summary>
     public IReadOnlySet<string> Former { get; init; } = ImmutableHashSet<string>.Empty;
 
-    /// <summary>When this manager last went on after it had stood still: its own silence is nobody else's.</summary>
+    /// <summary>When this manager last resumed after a stall. Its own stall must not count against the nodes.</summary>
     public DateTimeOffset ResumedAt { get; init; }
 
-    /// <summary>Nobody is heard any more but one, and several were: see <see cref="NodeLiveness.Listen"/>.</summary>
+    /// <summary>Several nodes timed out and at most one is left: see <see cref="NodeLiveness.Listen"/>.</summary>
     public bool IsAlone { get; init; }
 
     /// <summary>Id of this manager's own node; empty when unknown.</summary>
     public string Self { get; init; } = "";
 }
 
-/// <summary>Decides who is suspect, and who counts as down. Pure.</summary>
+/// <summary>The failure detector: decides which nodes are suspect and which are down. Pure.</summary>
 internal static class NodeLiveness
 {
     /// <summary>
-    /// A node not heard of since this manager started, or went on, has twice the time: it must find it first.
+    /// Extends the timeout for a node's first heartbeat after this manager starts or resumes: it must find the leader.
     /// </summary>
     private const int FirstContactFactor = 2;
 
-    /// <summary>After so many heartbeats that did not come a node is silent at the moment.</summary>
+    /// <summary>Heartbeat periods after which a node counts as silent.</summary>
     private const double BeatsOfSilence = 1.5;
 
     /// <summary>
-    /// Beyond the usual time. A cable that is out, or a switch that restarts, is mostly back by then; if the others are
-    /// lost indeed, this manager's host is to run their tasks after all.
+    /// Added to the timeout while this manager may be partitioned. An unplugged cable or a rebooting switch usually
+    /// recovers by then. If the other nodes are really down, this manager's host must still take over their tasks.
     /// </summary>
-    private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// Added to the heartbeat timeout of the manager's own node. That host is evidently up, so only an agent that stays
@@ -56,59 +56,58 @@ internal static class NodeLiveness
     private static readonly TimeSpan OwnNodeGrace = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// When several nodes fall silent together, and nobody is left but this manager's own, it is rather the manager
-    /// that was cut off: it doubts itself for a while. As soon as it hears others again, all have the time to be heard
-    /// of that they have when it starts. Managers that are several cannot get there: without the others they do not
-    /// lead. Nor does a manager judge others before it has heard anybody, be it its own host: on a busy one that takes
-    /// its time.
+    /// Detects problems on the manager's own side. If several nodes go silent together and only the manager's own is
+    /// left, the manager is probably partitioned, so it extends the timeouts. When heartbeats resume, all nodes get
+    /// the first-contact timeout again. This affects only a single manager: with several, it would lose leadership.
+    /// The timeouts also start only with the first heartbeat from any node, which can be slow on a busy host.
     /// </summary>
-    public static SignsOfLife Listen(StateSnapshot state, SignsOfLife signs, DateTimeOffset now)
+    public static HeartbeatLog Listen(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
     {
-        if (signs.LastSeen.Count == 0 && now < signs.StartedAt + Doubt)
-            return signs with { ResumedAt = now };
+        if (beats.LastSeen.Count == 0 && now < beats.StartedAt + Grace)
+            return beats with { ResumedAt = now };
         var silence = state.SilenceLimits.Heartbeat * BeatsOfSilence;
         // The own agent's heartbeats cross no network. If they are late, this process is too slow to judge others.
-        if (signs.LastSeen.TryGetValue(signs.Self, out var own) && own.At + silence <= now && now < own.At + Doubt)
-            return signs with { ResumedAt = now };
+        if (beats.LastSeen.TryGetValue(beats.Self, out var own) && own.At + silence <= now && now < own.At + Grace)
+            return beats with { ResumedAt = now };
         var (heard, silent) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))
         {
-            if (signs.LastSeen.GetValueOrDefault(node.Key).HasHungUp || !IsSilentFor(silence, node, signs, now))
+            if (beats.LastSeen.GetValueOrDefault(node.Key).HasHungUp || !IsSilentFor(silence, node, beats, now))
                 heard++;
             else
                 silent++;
             if (heard > 1)
-                return signs.IsAlone ? signs with { IsAlone = false, ResumedAt = now } : signs;
+                return beats.IsAlone ? beats with { IsAlone = false, ResumedAt = now } : beats;
         }
-        return signs with { IsAlone = signs.IsAlone || silent > 1 };
+        return beats with { IsAlone = beats.IsAlone || silent > 1 };
     }
 
-    public static LivenessVerdict Judge(StateSnapshot state, SignsOfLife signs, DateTimeOffset now)
+    public static LivenessVerdict Judge(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
     {
         var limits = state.SilenceLimits;
         var suspects = ImmutableArray.CreateBuilder<NodeId>();
         var lost = ImmutableArray.CreateBuilder<NodeId>();
         var fenced = ImmutableArray.CreateBuilder<NodeId>();
         foreach (var node in state.Nodes.Values)
-            if (IsLost(node, signs, limits, now))
+            if (IsLost(node, beats, limits, now))
                 lost.Add(node.Id);
-            else if (IsSuspect(node, signs, limits, now))
+            else if (IsSuspect(node, beats, limits, now))
                 suspects.Add(node.Id);
-            else if (IsFenced(state, node, signs, now))
+            else if (IsFenced(state, node, beats, now))
                 fenced.Add(node.Id);
         return new LivenessVerdict(suspects.ToImmutable(), lost.ToImmutable(), fenced.ToImmutable());
     }
 
     /// <summary>
-    /// It may have had an answer until it was heard of last, here or by the leader before this one: from then on it has
-    /// run exclusive tasks for the time of the lease, and has taken as long as they may to stop them.
+    /// The node may have renewed its lease until its last heartbeat, with this leader or the previous one. It is fenced
+    /// once that lease and the longest stop grace period of its exclusive tasks have elapsed.
     /// </summary>
-    public static bool IsFenced(StateSnapshot state, Node node, SignsOfLife signs, DateTimeOffset now)
+    public static bool IsFenced(StateSnapshot state, Node node, HeartbeatLog beats, DateTimeOffset now)
     {
         if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false }
             || !node.Description.Abilities.HasFlag(AgentAbilities.ProbesAndFencing))
             return false;
-        var heard = signs.LastSeen.TryGetValue(node.Key, out var last) ? last.At : signs.StartedAt;
+        var heard = beats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : beats.StartedAt;
         if (heard + Exclusiveness.Lease + Exclusiveness.Margin > now)
             return false;
         var exclusive = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()
@@ -117,45 +116,45 @@ internal static class NodeLiveness
             + exclusive.Max(task => LongestGraceOf(state, task.ServiceId)) <= now;
     }
 
-    /// <summary>The node may not have heard of a shorter one.</summary>
+    /// <summary>The node may not have received an update that shortened the grace period.</summary>
     private static TimeSpan LongestGraceOf(StateSnapshot state, ServiceId service) => state.RevisionsOf(service)
         .Max(revision => revision.Spec.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod);
 
-    public static bool IsLost(Node node, SignsOfLife signs, SilenceLimits limits, DateTimeOffset now)
+    public static bool IsLost(Node node, HeartbeatLog beats, SilenceLimits limits, DateTimeOffset now)
     {
         if (node.IsDown)
             return false;
-        var mayRestart = signs.LastSeen.TryGetValue(node.Key, out var last) && last.HasHungUp
+        var mayRestart = beats.LastSeen.TryGetValue(node.Key, out var last) && last.HasHungUp
             && limits.Down < Defaults.DaemonRestart;
         var time = mayRestart ? Defaults.DaemonRestart : limits.Down;
-        if (node.Key == signs.Self)
+        if (node.Key == beats.Self)
             time += OwnNodeGrace;
-        return IsSilentFor(signs.IsAlone ? time + Doubt : time, node, signs, now);
+        return IsSilentFor(beats.IsAlone ? time + Grace : time, node, beats, now);
     }
 
-    public static bool IsSuspect(Node node, SignsOfLife signs, SilenceLimits limits, DateTimeOffset now) =>
-        node.IsReady && IsSilentFor(limits.Suspect, node, signs, now);
+    public static bool IsSuspect(Node node, HeartbeatLog beats, SilenceLimits limits, DateTimeOffset now) =>
+        node.IsReady && IsSilentFor(limits.Suspect, node, beats, now);
 
-    private static bool IsSilentFor(TimeSpan time, Node node, SignsOfLife signs, DateTimeOffset now)
+    private static bool IsSilentFor(TimeSpan time, Node node, HeartbeatLog beats, DateTimeOffset now)
     {
-        if (signs.LastSeen.TryGetValue(node.Key, out var last))
-            return last.At >= signs.ResumedAt
+        if (beats.LastSeen.TryGetValue(node.Key, out var last))
+            return last.At >= beats.ResumedAt
                 ? last.At + time <= now
-                : signs.ResumedAt + (time * FirstContactFactor) <= now;
-        var joinedLater = node.Status.Since > signs.StartedAt && !signs.Former.Contains(node.Key);
-        var waitingSince = joinedLater ? node.Status.Since : signs.StartedAt;
-        return (waitingSince > signs.ResumedAt ? waitingSince : signs.ResumedAt) + (time * FirstContactFactor) <= now;
+                : beats.ResumedAt + (time * FirstContactFactor) <= now;
+        var joinedLater = node.Status.Since > beats.StartedAt && !beats.Former.Contains(node.Key);
+        var waitingSince = joinedLater ? node.Status.Since : beats.StartedAt;
+        return (waitingSince > beats.ResumedAt ? waitingSince : beats.ResumedAt) + (time * FirstContactFactor) <= now;
     }
 }
 
-/// <summary>Writes down who is suspect or down. Heartbeats themselves are in memory only.</summary>
+/// <summary>Marks nodes as suspect or down in the store. Heartbeats themselves are kept in memory only.</summary>
 internal sealed partial class LivenessLoop(
     DispatchingContext context, SessionTable sessions, NodeWriter writer, ILogger logger)
 {
-    private const int LooksInHeartbeat = 4;
+    private const int ChecksPerHeartbeat = 4;
 
-    /// <summary>Settings that change count soon, however long the heartbeat was.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+    /// <summary>Makes changed settings take effect soon, even with a long heartbeat period.</summary>
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
 
     /// <summary>While the manager's own node is the only one. It is judged only after much longer times.</summary>
     private static readonly TimeSpan SingleNodePause = TimeSpan.FromSeconds(10);
@@ -163,14 +162,14 @@ internal sealed partial class LivenessLoop(
     private readonly Signal _nodesChanged = new(context.Time);
     private (object? Nodes, int Count) _compared;
 
-    /// <summary>What else follows from nodes that are gone; done after each look.</summary>
-    public Func<CancellationToken, Task> Looked { get; init; } = static _ => Task.CompletedTask;
+    /// <summary>Further cleanup for lost nodes. Called after each check.</summary>
+    public Func<CancellationToken, Task> AfterCheck { get; init; } = static _ => Task.CompletedTask;
 
     public void NodesChanged() => _nodesChanged.Set();
 
     public async Task RunAsync(CancellationToken ct)
     {
-        var signs = new SignsOfLife(sessions.LastSeen, sessions.Now)
+        var beats = new HeartbeatLog(sessions.LastSeen, sessions.Now)
         {
             Former = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
             Self = context.Self,
@@ -180,38 +179,38 @@ internal sealed partial class LivenessLoop(
         for (var known = Limits; ;)
         {
             var state = context.Store.Current;
-            // Nodes go by the former heartbeat until they have heard of the new one.
+            // Nodes use the old heartbeat period until they receive the new one.
             if (Limits.Down < known.Down)
-                signs = signs with { ResumedAt = sessions.Now };
+                beats = beats with { ResumedAt = sessions.Now };
             known = Limits;
-            signs = NodeLiveness.Listen(state, signs, now);
-            var verdict = NodeLiveness.Judge(state, signs, now);
+            beats = NodeLiveness.Listen(state, beats, now);
+            var verdict = NodeLiveness.Judge(state, beats, now);
             await Task.WhenAll([
-                .. verdict.Suspects.Select(node => SuspectAsync(node, signs, ct)),
-                .. verdict.Lost.Select(node => ExpireAsync(node, signs, ct)),
-                .. verdict.Fenced.Select(node => FenceAsync(node, signs, ct)),
+                .. verdict.Suspects.Select(node => SuspectAsync(node, beats, ct)),
+                .. verdict.Lost.Select(node => ExpireAsync(node, beats, ct)),
+                .. verdict.Fenced.Select(node => FenceAsync(node, beats, ct)),
             ]);
             ForgetRemoved(state);
-            await Looked(ct);
+            await AfterCheck(ct);
             if (IsSingleNode)
             {
                 await _nodesChanged.WaitAsync(SingleNodePause, ct);
                 now += SingleNodePause;
                 // The wait may end early, and so hide a stall since another node joined.
                 if (!IsSingleNode)
-                    signs = signs with { ResumedAt = sessions.Now };
+                    beats = beats with { ResumedAt = sessions.Now };
             }
             else
                 now += await PauseAsync(Limits.Heartbeat, ct);
             var late = sessions.Now - now;
             if (late < TimeSpan.Zero)
                 (now, late) = (now + late, TimeSpan.Zero);
-            // Each look is a little late, and on a busy host later.
-            sessions.StoodStill(late);
+            // Every check runs a little late, more so on a busy host.
+            sessions.DiscountStall(late);
             if (late < Limits.Suspect)
                 continue;
             LogStandstill(logger, late.TotalSeconds);
-            signs = signs with { ResumedAt = sessions.Now };
+            beats = beats with { ResumedAt = sessions.Now };
         }
     }
 
@@ -227,34 +226,33 @@ internal sealed partial class LivenessLoop(
         _compared = removed.Length == 0 ? (state.Nodes, count) : default;
     }
 
-    /// <summary>Waits for the next look.</summary>
     /// <returns>the intended length of the pause</returns>
     private async Task<TimeSpan> PauseAsync(TimeSpan heartbeat, CancellationToken ct)
     {
-        var pause = heartbeat / LooksInHeartbeat;
-        pause = pause < LongestPause ? pause : LongestPause;
+        var pause = heartbeat / ChecksPerHeartbeat;
+        pause = pause < MaxPause ? pause : MaxPause;
         await Task.Delay(pause, context.Time, ct);
         return pause;
     }
 
-    private async Task SuspectAsync(NodeId id, SignsOfLife signs, CancellationToken ct)
+    private async Task SuspectAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)
     {
         if (await TryMarkAsync(
-            id, node => NodeLiveness.IsSuspect(node, signs, Limits, sessions.Now), NodeChanges.Suspect, ct))
+            id, node => NodeLiveness.IsSuspect(node, beats, Limits, sessions.Now), NodeChanges.Suspect, ct))
             LogSuspect(logger, id);
     }
 
-    private async Task ExpireAsync(NodeId id, SignsOfLife signs, CancellationToken ct)
+    private async Task ExpireAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)
     {
-        // First the session, so that a node that is there after all says hello again and is ready again.
+        // Close the session first, so that a node that is still alive reconnects and becomes ready again.
         if (sessions.Find(id) is { } session)
             sessions.Remove(session, NodeChanges.HeartbeatFailure);
         if (await TryMarkAsync(
-            id, node => NodeLiveness.IsLost(node, signs, Limits, sessions.Now), NodeChanges.Lost, ct))
+            id, node => NodeLiveness.IsLost(node, beats, Limits, sessions.Now), NodeChanges.Lost, ct))
             LogDown(logger, id);
     }
 
-    /// <param name="mark">of the node, whether it has hung up, and the moment</param>
+    /// <param name="mark">takes the node, whether it closed its session, and the current time</param>
     private Task<bool> TryMarkAsync(
         NodeId id, Func<Node, bool> isSilent, Func<Node, bool, DateTimeOffset, Node?> mark, CancellationToken ct) =>
         TryChangeAsync(
@@ -264,9 +262,9 @@ internal sealed partial class LivenessLoop(
                 : null,
             ct);
 
-    private Task<bool> FenceAsync(NodeId id, SignsOfLife signs, CancellationToken ct) => TryChangeAsync(
+    private Task<bool> FenceAsync(NodeId id, HeartbeatLog beats, CancellationToken ct) => TryChangeAsync(
         id,
-        node => NodeLiveness.IsFenced(context.Store.Current, node, signs, sessions.Now)
+        node => NodeLiveness.IsFenced(context.Store.Current, node, beats, sessions.Now)
             ? node with { Status = node.Status.AsFenced(), Meta = node.Meta.Touched(context.Now) }
             : null,
         ct);

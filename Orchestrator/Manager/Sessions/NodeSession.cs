@@ -3,11 +3,11 @@ using Orchestrator.Manager.Sessions.Networks;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>A connected node, as the rest of the manager sees it. Any thread may call it, also after its end.</summary>
-/// <param name="since">by the timestamps of the clock</param>
+/// <summary>A connected node's session. Thread-safe, and safe to call after it has ended.</summary>
+/// <param name="since">a timestamp of the clock</param>
 internal sealed class NodeSession(NodeId node, long since)
 {
-    /// <summary>Messages that may wait for a slow agent; one more ends its session.</summary>
+    /// <summary>Messages that may be queued for a slow agent. One more closes its session.</summary>
     public const int QueueLimit = 64;
 
     private readonly TaskCompletionSource<string> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -43,7 +43,7 @@ internal sealed class NodeSession(NodeId node, long since)
     /// <summary>Completes with the reason when the session is to end, or has ended.</summary>
     public Task<string> Closed => _closed.Task;
 
-    /// <summary>The session's own loops read it, and write to it when they can wait for room.</summary>
+    /// <summary>Read by the session's own loops, which also write to it when they can wait for capacity.</summary>
     public Channel<ManagerMessage> Outbound { get; } = Channel.CreateBounded<ManagerMessage>(QueueLimit);
 
     /// <summary>Queues a message; a full queue closes the session.</summary>
@@ -58,7 +58,7 @@ internal sealed class NodeSession(NodeId node, long since)
         return false;
     }
 
-    /// <summary>The session looks at the state soon; any number of calls until then are one.</summary>
+    /// <summary>Wakes the session to check the state. Calls are coalesced until it does.</summary>
     public void Nudge() => _nudges.Writer.TryWrite(true);
 
     public async Task NudgedAsync(CancellationToken ct) => await _nudges.Reader.ReadAsync(ct);

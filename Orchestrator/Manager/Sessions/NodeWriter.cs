@@ -3,17 +3,17 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Changes one node's row, and decides again when someone else was faster.</summary>
+/// <summary>Updates a stored node, and retries after a version conflict.</summary>
 internal sealed class NodeWriter(DispatchingContext context)
 {
     private const int MaxAttempts = 20;
 
-    /// <summary>Holds one item while somebody writes in turn.</summary>
+    /// <summary>An async lock: holds one item during a serialized write.</summary>
     private readonly Channel<bool> _turn = Channel.CreateBounded<bool>(1);
 
     /// <param name="change">pure; null = nothing to do</param>
     /// <returns>false when there is no such node (any more)</returns>
-    /// <exception cref="ProposalException">the change may or may not come about</exception>
+    /// <exception cref="ProposalException">the change may or may not be committed</exception>
     public async Task<bool> ChangeAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -32,7 +32,7 @@ internal sealed class NodeWriter(DispatchingContext context)
     }
 
     /// <summary>
-    /// One node after the other: for what each takes from what is free, since all at once would take the same.
+    /// Serializes changes that allocate from a shared pool. Concurrent ones would all pick the same free value.
     /// </summary>
     /// <inheritdoc cref="ChangeAsync"/>
     public async Task<bool> ChangeInTurnAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Sessions.Volumes;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Follows the state for one session: keeps the node's row and the agent's assignments up to date.</summary>
+/// <summary>Watches the state for one session: keeps the stored node and the agent's assignments up to date.</summary>
 internal sealed class SessionFollower(NodeSession session, SessionsContext context, string address)
 {
     private const int MaxDescriptionBytes = 256 * 1024;
@@ -23,7 +23,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     private AssignmentView _view = AssignmentView.Nothing;
     private ulong _setNumber;
 
-    /// <summary>What was compared last; the row as it was before.</summary>
+    /// <summary>The inputs of the last comparison. The row is the one from before the write.</summary>
     private (Node? Row, NodeDescription? Description, int Level) _written;
 
     /// <summary>As last sent.</summary>
@@ -33,7 +33,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
 
     private bool KnowsDrivers => Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.SecretDrivers);
 
-    /// <summary>The agent's first word.</summary>
+    /// <summary>Handles the agent's hello message.</summary>
     /// <exception cref="InvalidDataException">its description is too large</exception>
     public void Greet(AgentHello hello)
     {
@@ -45,13 +45,13 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         Describe(hello.Description);
     }
 
-    /// <summary>Takes what the agent says of its node.</summary>
-    /// <exception cref="InvalidDataException">it is too large for a row of the store</exception>
-    public void Describe(NodeDescription news)
+    /// <summary>Handles a new node description from the agent.</summary>
+    /// <exception cref="InvalidDataException">the description is too large to store</exception>
+    public void Describe(NodeDescription reported)
     {
-        if (RecordSerializer.Serialize(news).Length > MaxDescriptionBytes)
+        if (RecordSerializer.Serialize(reported).Length > MaxDescriptionBytes)
             throw new InvalidDataException($"the node's description has more than {MaxDescriptionBytes} bytes");
-        Volatile.Write(ref _description, news);
+        Volatile.Write(ref _description, reported);
         _hello.TrySetResult();
         session.Nudge();
     }
@@ -61,7 +61,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     {
         if (await context.IsRemovedAsync(session.Node, ct))
         {
-            await SayRemovedAsync(ct);
+            await SendRemovedAsync(ct);
             return;
         }
         await WaitForHelloAsync(ct);
@@ -74,7 +74,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
             await using var renewal = _tokens.WakeAtRenewal(context.Outside.Time, session.Nudge);
             await session.NudgedAsync(ct);
         }
-        await SayRemovedAsync(ct);
+        await SendRemovedAsync(ct);
     }
 
     /// <summary>A separate method, so that a waiting session does not keep an old state in memory.</summary>
@@ -108,13 +108,13 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         }
     }
 
-    // Whoever has a session and is heard of is ready, whatever was decided about it while it was silent.
+    // A node with a session and heartbeats is ready, even if it was marked suspect or down before.
     private async Task WriteNodeAsync(CancellationToken ct)
     {
         var (state, description) = (context.State, Volatile.Read(ref _description));
         var row = state.Node(session.Node);
         var needsNumber = row is { Number: 0 } && description.Networking is not null && state.Level >= Formats.Networks;
-        // A session is told of much that does not touch its node's row.
+        // Most wake-ups do not concern the stored node.
         if (!needsNumber && ReferenceEquals(row, _written.Row) && ReferenceEquals(description, _written.Description)
             && state.Level == _written.Level)
             return;
@@ -134,7 +134,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         }
     }
 
-    /// <summary>A manager's own agent comes over the loopback; others reach it where they reach the manager.</summary>
+    /// <summary>A manager's own agent connects over loopback, so the manager's address is used instead.</summary>
     private string AddressOf(Node node) =>
         System.Net.IPAddress.TryParse(address, out var ip) && System.Net.IPAddress.IsLoopback(ip)
             && System.Net.IPEndPoint.TryParse(node.ManagerAddress, out var manager)
@@ -150,7 +150,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         await session.Outbound.Writer.WriteAsync(settings, ct);
     }
 
-    /// <summary>Only to agents that say that they know networks: others could not read it.</summary>
+    /// <summary>Sends only to agents that report network support: others could not parse the message.</summary>
     private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
     {
         if (Volatile.Read(ref _description).Networking is null
@@ -163,7 +163,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
             context.Held.Acknowledge(session.Node, session.Networks.InForce);
     }
 
-    /// <summary>Others could not read it, and get no task that needs any.</summary>
+    /// <summary>Agents without file support could not parse the message, and get no task that needs files.</summary>
     private async Task SendFilesAsync(StateSnapshot state, CancellationToken ct)
     {
         if (!Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.TaskFiles))
@@ -198,7 +198,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         _setNumber = set.ResultsIn;
     }
 
-    private async Task SayRemovedAsync(CancellationToken ct)
+    private async Task SendRemovedAsync(CancellationToken ct)
     {
         await session.Outbound.Writer.WriteAsync(new NodeRemoved(), ct);
         session.Outbound.Writer.Complete();

@@ -4,17 +4,17 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>Serves one session: reads what the agent says, and sends what others have queued for it.</summary>
+/// <summary>Serves one session: reads the agent's messages, and sends the messages queued for it.</summary>
 internal sealed partial class SessionRunner(NodeSession session, SessionsContext context, ILogger logger)
 {
-    /// <summary>For one frame. An agent that takes longer is closed, and gets a complete set when it is back.</summary>
+    /// <summary>Per frame. A slower agent is disconnected, and gets a complete set when it reconnects.</summary>
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>Shorter than any silence that is held against a node.</summary>
-    private static readonly TimeSpan SignPause = TimeSpan.FromMilliseconds(100);
+    /// <summary>Shorter than any heartbeat timeout.</summary>
+    private static readonly TimeSpan TouchInterval = TimeSpan.FromMilliseconds(100);
 
     /// <param name="address">IP address the agent connects from</param>
-    /// <returns>when the session is over: true when all was said, false when it was given up</returns>
+    /// <returns>when the session ends: true if all messages were sent, false if it was abandoned</returns>
     public async Task<bool> RunAsync(DuplexStreams streams, string address, CancellationToken ct)
     {
         using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -26,7 +26,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         var sending = EndOfAsync(sent, "all messages were sent");
         var following = EndOfAsync(follower.RunAsync(life.Token), "no more messages to send");
 
-        // Following only queues its last word: sending ends after that.
+        // The follower only queues its last message, so wait for the sender instead.
         var first = await Task.WhenAny(session.Closed, receiving, sending);
         var why = await first;
         context.Sessions.Remove(session, why);
@@ -46,7 +46,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
             if (message is null)
                 break;
             context.Sessions.Touch(session.Node);
-            // Its row may call it a suspect.
+            // The node may be stored as suspect, and must become ready again.
             if (context.State.Node(session.Node) is { Status.State: NodeState.Unknown })
                 session.Nudge();
             switch (message)
@@ -56,11 +56,11 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
                     break;
                 case var _ when !follower.IsDescribed:
                     throw new InvalidDataException("the first message of the session is not a hello message");
-                case AgentDescription news:
-                    follower.Describe(news.Description);
+                case AgentDescription described:
+                    follower.Describe(described.Description);
                     break;
                 case AgentHeartbeat when session.Networks.IsBehind(context.Table):
-                    // Nothing since then concerned it; but what it was told is kept as long as it is compared with.
+                    // No change affected this node, but its last view keeps old routes in memory until it is refreshed.
                     session.Nudge();
                     break;
                 case NetworkReceipt receipt:
@@ -83,19 +83,19 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         HangUp();
     }
 
-    /// <summary>It may have to wait for the log; the agent is alive all the same.</summary>
+    /// <summary>Keeps the node's heartbeat fresh while the report waits for Raft.</summary>
     private async Task AddAsync(AgentStatusReport report, CancellationToken ct)
     {
         var adding = context.Intake.AddAsync(session, report, ct).AsTask();
         while (!adding.IsCompleted)
         {
-            await Task.WhenAny(adding, Task.Delay(SignPause, context.Outside.Time, ct));
+            await Task.WhenAny(adding, Task.Delay(TouchInterval, context.Outside.Time, ct));
             context.Sessions.Touch(session.Node);
         }
         await adding;
     }
 
-    /// <summary>Unless this side has ended the session.</summary>
+    /// <summary>Records that the agent closed the session, unless this side closed it first.</summary>
     private void HangUp()
     {
         if (!session.Closed.IsCompleted)
@@ -124,13 +124,13 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         }
     }
 
-    /// <summary>The top of each of the session's loops: whatever goes wrong ends one session only.</summary>
-    private async Task<string> EndOfAsync(Task loop, string regularly)
+    /// <summary>Wraps each of the session's loops, so that a failure ends only one session.</summary>
+    private async Task<string> EndOfAsync(Task loop, string normalReason)
     {
         try
         {
             await loop;
-            return regularly;
+            return normalReason;
         }
         catch (OperationCanceledException)
         {

@@ -2,39 +2,39 @@ using System.Collections.Concurrent;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>The one session of each connected node, and when each node was last heard of.</summary>
+/// <summary>The session of each connected node, and each node's last heartbeat.</summary>
 internal sealed class SessionTable(TimeProvider time)
 {
-    private const int NudgedAtOnce = 32;
+    private const int NudgeBatchSize = 32;
 
     private readonly ConcurrentDictionary<string, NodeSession> _sessions = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, LastSign> _lastSeen = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, LastBeat> _lastSeen = new(StringComparer.Ordinal);
     private readonly SteadyClock _clock = new(time);
-    private long _stoodStill;
+    private long _stalledTicks;
     private volatile string? _stopped;
     private TaskCompletionSource _begun = NewSignal();
 
     /// <summary>
-    /// By the clock of <see cref="LastSeen"/>: no node becomes silent by setting the host's clock, nor while this
-    /// manager hears nobody.
+    /// The clock of <see cref="LastSeen"/>. It ignores changes to the host's clock, and pauses while this manager is
+    /// stalled, so that neither causes heartbeat timeouts.
     /// </summary>
-    public DateTimeOffset Now => _clock.Now - TimeSpan.FromTicks(Interlocked.Read(ref _stoodStill));
+    public DateTimeOffset Now => _clock.Now - TimeSpan.FromTicks(Interlocked.Read(ref _stalledTicks));
 
-    public IReadOnlyDictionary<string, LastSign> LastSeen => _lastSeen;
+    public IReadOnlyDictionary<string, LastBeat> LastSeen => _lastSeen;
 
     /// <summary>Nodes that have a session.</summary>
     public IEnumerable<NodeId> Nodes => _sessions.Values.Select(session => session.Node);
 
     public NodeSession? Find(NodeId node) => _sessions.GetValueOrDefault(node.Value);
 
-    /// <returns>its session, as soon as that takes requests; null when there is none within that time</returns>
+    /// <returns>the node's session, once it accepts requests; null on timeout</returns>
     public async Task<NodeSession?> FindAsync(NodeId node, TimeSpan patience, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(patience, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         while (true)
         {
-            var begun = Volatile.Read(ref _begun).Task; // first: whoever begins from here on is noticed
+            var begun = Volatile.Read(ref _begun).Task; // read first, so that no new session is missed
             if (Find(node) is { HasBegun: true } session)
                 return session;
             if (limit.IsCancellationRequested)
@@ -59,34 +59,34 @@ internal sealed class SessionTable(TimeProvider time)
         return session;
     }
 
-    /// <summary>What must come first is on its way to the node: from here on others may ask it something.</summary>
+    /// <summary>Marks the session as accepting requests, after its initial messages are queued.</summary>
     public void Begin(NodeSession session)
     {
         session.HasBegun = true;
         Interlocked.Exchange(ref _begun, NewSignal()).TrySetResult();
     }
 
-    /// <summary>Takes the session out, unless a newer one has its place.</summary>
+    /// <summary>Closes the session and removes it, unless a newer one has replaced it.</summary>
     public void Remove(NodeSession session, string why)
     {
         session.Close(why);
         _sessions.TryRemove(KeyValuePair.Create(session.Node.Value, session));
     }
 
-    public void Touch(NodeId node) => _lastSeen[node.Value] = new LastSign(Now);
+    public void Touch(NodeId node) => _lastSeen[node.Value] = new LastBeat(Now);
 
-    /// <summary>This manager has stood still for so long: the nodes were not silent meanwhile.</summary>
-    public void StoodStill(TimeSpan time)
+    /// <summary>Excludes a stall of this manager from the nodes' heartbeat timeouts.</summary>
+    public void DiscountStall(TimeSpan time)
     {
-        Interlocked.Add(ref _stoodStill, time.Ticks);
-        // What lay here unread has been read already, as if it were of now.
+        Interlocked.Add(ref _stalledTicks, time.Ticks);
+        // Heartbeats buffered during the stall were already stamped with a time that is now in the future.
         var earliest = Now; // saves reading the clock for each node
         foreach (var (node, last) in _lastSeen)
             if (last.At > earliest && last.At > Now)
                 _lastSeen.TryUpdate(node, last with { At = Now }, last);
     }
 
-    /// <summary>The other side has ended the session, or its host has since the daemon is gone.</summary>
+    /// <summary>Records that the agent closed the session, or that its host did after the daemon exited.</summary>
     public void HangUp(NodeSession session)
     {
         var key = session.Node.Value;
@@ -94,7 +94,6 @@ internal sealed class SessionTable(TimeProvider time)
             _lastSeen.TryUpdate(key, last with { HasHungUp = true }, last);
     }
 
-    /// <summary>The node is no more.</summary>
     public void Forget(NodeId node) => _lastSeen.TryRemove(node.Value, out _);
 
     public void Nudge(IEnumerable<NodeId> nodes)
@@ -106,7 +105,7 @@ internal sealed class SessionTable(TimeProvider time)
     /// <summary>Otherwise Raft would wait behind a thousand sessions, and could lose the leadership.</summary>
     public async Task NudgeInBatchesAsync(IEnumerable<NodeId> nodes)
     {
-        foreach (var part in nodes.Chunk(NudgedAtOnce))
+        foreach (var part in nodes.Chunk(NudgeBatchSize))
         {
             Nudge(part);
             await Task.Yield();

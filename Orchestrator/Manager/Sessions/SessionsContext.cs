@@ -14,7 +14,7 @@ internal sealed record SessionsContext(
 
     public StateSnapshot State => Outside.Store.Current;
 
-    /// <summary>The newest state that sessions tell of: its changes have been looked at.</summary>
+    /// <summary>The newest table that sessions may send. Its changes have already been processed.</summary>
     public RouteTable Table
     {
         get => _table;
@@ -27,7 +27,7 @@ internal sealed record SessionsContext(
 
     public SecretFetcher Secrets { get; } = new(Outside);
 
-    /// <summary>Sure about it: a manager that is behind asks the log first.</summary>
+    /// <summary>Confirms a missing node with a read barrier, because this manager may be behind.</summary>
     public async Task<bool> IsRemovedAsync(NodeId node, CancellationToken ct)
     {
         if (State.Node(node) is not null)
@@ -36,7 +36,7 @@ internal sealed record SessionsContext(
         return State.Node(node) is null;
     }
 
-    /// <summary>A suspect, though its session is open.</summary>
+    /// <summary>The node has missed enough heartbeats to be suspect, even if its session is open.</summary>
     public bool IsSilent(NodeId node) => Sessions.LastSeen.TryGetValue(node.Value, out var last)
         && last.At + State.SilenceLimits.Suspect <= Sessions.Now;
 

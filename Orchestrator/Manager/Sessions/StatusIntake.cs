@@ -8,24 +8,24 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Writes what all agents report: the first report at once, and what comes soon after it, or while that is written,
-/// together. So the busier the cluster, the larger the batches: each costs all managers about the same.
+/// Writes the agents' status reports: the first at once, and those that arrive soon after or during the write in one
+/// batch. A busier cluster gets larger batches, and each batch costs the managers about the same.
 /// </summary>
 internal sealed partial class StatusIntake(DispatchingContext context, ILogger logger)
 {
-    /// <summary>Reports that may wait; then sessions are read no further, and the agents wait.</summary>
+    /// <summary>When this many reports are queued, sessions stop reading, which blocks the agents.</summary>
     private const int QueueLimit = 1024;
 
-    /// <summary>Updates in one batch, and of those in one log entry.</summary>
+    /// <summary>The maximum updates per batch, and per log entry.</summary>
     private const int BatchLimit = 4096;
     private const int TransactionLimit = 1024;
 
-    /// <summary>From one batch to the next, at least; nobody sees that a task's state is so much younger.</summary>
-    private static readonly TimeSpan ShortestGathering = TimeSpan.FromMilliseconds(25);
-    private static readonly TimeSpan LongestGathering = TimeSpan.FromMilliseconds(250);
+    /// <summary>The minimum interval between batches. Users do not notice this delay.</summary>
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The more nodes, the more reports: a large cluster writes them no more often than a small one.</summary>
-    private static readonly TimeSpan GatheringForEachNode = TimeSpan.FromMilliseconds(0.1);
+    /// <summary>Scales the interval, so that a large cluster writes no more often than a small one.</summary>
+    private static readonly TimeSpan IntervalPerNode = TimeSpan.FromMilliseconds(0.1);
 
     private static readonly TimeSpan TrialPoll = TimeSpan.FromMilliseconds(250);
 
@@ -37,9 +37,9 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     /// <summary>The tasks that <see cref="LeaderTrials"/> holds.</summary>
     private readonly HashSet<TaskId> _onTrial = [];
 
-    private int _toldWaiting;
+    private int _reportedWaiting;
 
-    /// <summary>Takes a report; its receipt is sent when it is durable.</summary>
+    /// <summary>Queues a report. It is acknowledged once it is durable.</summary>
     public ValueTask AddAsync(NodeSession session, AgentStatusReport report, CancellationToken ct) =>
         _queue.Writer.WriteAsync(new Reported(session, report), ct);
 
@@ -51,24 +51,24 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         }
         finally
         {
-            TellWaiting(0);
+            ReportWaiting(0);
         }
     }
 
     private async Task WriteAllAsync(CancellationToken ct)
     {
         TrackTrials(context.Store.Current.Tasks.Values);
-        for (var gathering = Task.CompletedTask; await WaitForReportsAsync(ct);)
+        for (var interval = Task.CompletedTask; await WaitForReportsAsync(ct);)
         {
-            await gathering;
+            await interval;
             var batch = TakeBatch();
-            gathering = Task.Delay(GatheringOf(context.Store.Current.Nodes.Count), context.Time, ct);
-            TellWaiting(batch.Count + _queue.Reader.Count);
+            interval = Task.Delay(IntervalOf(context.Store.Current.Nodes.Count), context.Time, ct);
+            ReportWaiting(batch.Count + _queue.Reader.Count);
             await WriteAsync(batch, ct);
-            TellWaiting(_queue.Reader.Count);
-            if (batch.Any(IsQuestion))
-                await UntilLeadingAsync(ct);
-            foreach (var last in batch.Where(item => !IsQuestion(item) || MayRunOn(item.Session.Node))
+            ReportWaiting(_queue.Reader.Count);
+            if (batch.Any(IsLeaseRenewal))
+                await ConfirmLeadershipAsync(ct);
+            foreach (var last in batch.Where(item => !IsLeaseRenewal(item) || MayRenew(item.Session.Node))
                 .GroupBy(item => item.Session).Select(group => group.Last()))
                 last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
         }
@@ -93,30 +93,30 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private void TrackTrials(IEnumerable<ServiceTask> tasks) =>
         _onTrial.UnionWith(tasks.Where(LeaderTrials.Holds).Select(task => task.Id));
 
-    private void TellWaiting(int reports)
+    private void ReportWaiting(int reports)
     {
-        DispatcherInstruments.WaitingReports.Add(reports - _toldWaiting);
-        _toldWaiting = reports;
+        DispatcherInstruments.WaitingReports.Add(reports - _reportedWaiting);
+        _reportedWaiting = reports;
     }
 
-    private static TimeSpan GatheringOf(int nodes)
+    private static TimeSpan IntervalOf(int nodes)
     {
-        var wanted = GatheringForEachNode * nodes;
-        return wanted < ShortestGathering ? ShortestGathering : wanted > LongestGathering ? LongestGathering : wanted;
+        var wanted = IntervalPerNode * nodes;
+        return wanted < MinInterval ? MinInterval : wanted > MaxInterval ? MaxInterval : wanted;
     }
 
-    /// <summary>An empty report asks whether this manager leads: exclusive tasks go on by the answer.</summary>
-    private static bool IsQuestion(Reported item) => item.Report.Updates.IsEmpty;
+    /// <summary>An empty report is a lease renewal: exclusive tasks keep running only if it is acknowledged.</summary>
+    private static bool IsLeaseRenewal(Reported item) => item.Report.Updates.IsEmpty;
 
-    /// <summary>While its row calls it lost, its exclusive tasks may be replaced.</summary>
-    private bool MayRunOn(NodeId node) =>
+    /// <summary>No lease for a node that is marked down, because its exclusive tasks may be replaced.</summary>
+    private bool MayRenew(NodeId node) =>
         context.Store.Current.Node(node) is { IsDown: false };
 
     /// <summary>
-    /// A quorum knows of no later leader at this moment: had there been one, the state here would be as new, and this
-    /// leadership would be cancelled.
+    /// Confirms with a quorum that there is no newer leader. If there were one, the barrier would bring this manager up
+    /// to date, and this leadership would be cancelled.
     /// </summary>
-    private async Task UntilLeadingAsync(CancellationToken ct)
+    private async Task ConfirmLeadershipAsync(CancellationToken ct)
     {
         for (var failures = 1; ; failures++)
         {
@@ -164,7 +164,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             if (changes.IsEmpty)
                 return;
             TrackTrials(changes.Select(change => change.Value).OfType<ServiceTask>());
-            // What was accepted is not decided again, so the next round has the rest; after a refusal it has the same.
+            // Accepted changes drop out of the next round; rejected ones are decided again.
             var part = changes.Length <= limit ? changes : changes[..limit];
             var (accepted, failure) = await ProposeAsync(part, ct);
             if (accepted)
@@ -187,7 +187,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         }
     }
 
-    /// <returns>no failure when the log took it, accepted or refused</returns>
+    /// <returns>no failure if the entry was committed, whether the store accepted or rejected it</returns>
     private async Task<(bool Accepted, ProposalFailure? Failure)> ProposeAsync(
         ImmutableArray<Change> changes, CancellationToken ct)
     {
@@ -215,15 +215,14 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
 /// <summary>One task's status, and the node that reports it.</summary>
 internal readonly record struct ReportedStatus(NodeId Node, TaskStatusUpdate Update);
 
-/// <summary>Turns what agents report into changes of tasks. Pure.</summary>
+/// <summary>Turns the agents' reports into task changes. Pure.</summary>
 internal static class StatusDecision
 {
     private const int MaxTextLength = 2048;
     private const int MaxPorts = 256;
 
-    /// <param name="state">the tasks as they are</param>
     /// <param name="reports">oldest first</param>
-    /// <param name="now">goes into the changed rows</param>
+    /// <param name="now">the update time of the changed tasks</param>
     public static ImmutableArray<Change> Decide(
         StateSnapshot state, IEnumerable<ReportedStatus> reports, DateTimeOffset now)
     {
@@ -235,7 +234,7 @@ internal static class StatusDecision
             if (task is null || task.NodeId != report.Node)
                 continue;
             var status = LeaderTrials.Apply(state, task, Limited(report.Update.Status, state.Level), now);
-            if (GoesBeyond(task.Status, status))
+            if (Supersedes(task.Status, status))
                 changed[task.Key] = task with
                 {
                     Status = status,
@@ -249,10 +248,10 @@ internal static class StatusDecision
         return [.. VolumeProgress.After(state, changed.Values, now), .. changed.Values.Select(Change.Update)];
     }
 
-    /// <summary>Observed state only grows; within a state the newer word counts; an end is final.</summary>
-    private static bool GoesBeyond(TaskStatus known, TaskStatus reported)
+    /// <summary>State only advances. Within a state, the newer report wins. A terminal state is final.</summary>
+    private static bool Supersedes(TaskStatus known, TaskStatus reported)
     {
-        if (!AgentsMaySay(reported.State) || known.State < TaskState.Assigned)
+        if (!AgentsMayReport(reported.State) || known.State < TaskState.Assigned)
             return false;
         if (reported.State != known.State)
             return reported.State > known.State && !known.State.IsTerminal();
@@ -261,11 +260,11 @@ internal static class StatusDecision
             && !Canonical.Same(reported, known);
     }
 
-    /// <summary>Before and after that only managers write, but for a task that its node has given up.</summary>
-    private static bool AgentsMaySay(TaskState state) =>
+    /// <summary>Only managers set the earlier and later states, except that an agent may report Orphaned.</summary>
+    private static bool AgentsMayReport(TaskState state) =>
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
-    /// <param name="level">an older manager has no place for a notice</param>
+    /// <param name="level">fields that older managers cannot store are cleared</param>
     private static TaskStatus Limited(TaskStatus status, int level) => status with
     {
         Notice = level < Formats.Images ? "" : Limited(status.Notice),

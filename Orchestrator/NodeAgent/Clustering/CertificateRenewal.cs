@@ -10,21 +10,21 @@ namespace Orchestrator.NodeAgent.Clustering;
 /// </summary>
 internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, TrustKeeper trust)
 {
-    /// <summary>A timer holds some weeks only, and clocks are set.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromHours(1);
+    /// <summary>A timer cannot exceed a few weeks, and the wall clock may be changed.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
 
-    /// <summary>Also when a manager gives certificates that are due at once, because its clock is behind.</summary>
-    private static readonly TimeSpan ShortestWait = TimeSpan.FromMinutes(1);
+    /// <summary>Prevents a busy loop when a manager with a slow clock issues certificates that are due.</summary>
+    private static readonly TimeSpan MinWait = TimeSpan.FromMinutes(1);
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(10), TimeSpan.FromHours(1));
 
-    /// <summary>A manager that is to be a worker stays one until it has left the managers' group.</summary>
+    /// <summary>A demoted manager keeps its role until it has left the Raft group.</summary>
     private static readonly Backoff RoleRetry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(1));
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Joining.CertificateRenewal");
     private readonly JoinClient _client = new(agent.Clock);
     private readonly Signal _settings = new(agent.Clock);
 
-    /// <summary>The managers have said something new.</summary>
+    /// <summary>Call when the session settings have changed.</summary>
     public void Look() => _settings.Set();
 
     public async Task RunAsync(CancellationToken ct)
@@ -34,26 +34,26 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
         {
             var due = agent.Identity.Current.Validity.RenewAt(agent.Chance.Next());
             due = due > earliest ? due : earliest;
-            while (!IsDue(due) && IsAsWanted(agent.Identity.Current))
-                await _settings.WaitAsync(due - agent.Now < LongestWait ? due - agent.Now : LongestWait, ct);
+            while (!IsDue(due) && IsUpToDate(agent.Identity.Current))
+                await _settings.WaitAsync(due - agent.Now < MaxWait ? due - agent.Now : MaxWait, ct);
             for (var failures = 1; !await TryAsync(due, ct); failures++)
             {
                 var retry = IsDue(due) ? Retry : RoleRetry;
                 await _settings.WaitAsync(retry.Delay(failures, agent.Chance.Next()), ct);
             }
-            earliest = agent.Now + ShortestWait;
+            earliest = agent.Now + MinWait;
         }
     }
 
     private bool IsDue(DateTimeOffset due) => due <= agent.Now;
 
-    private bool IsAsWanted(NodeIdentity identity) =>
+    private bool IsUpToDate(NodeIdentity identity) =>
         (roster.Settings.Role ?? identity.Role) == identity.Role && trust.AcceptsIssuerOf(identity);
 
-    /// <returns>true when there is nothing to do any more</returns>
+    /// <returns>true if the certificate is now up to date</returns>
     private async Task<bool> TryAsync(DateTimeOffset due, CancellationToken ct)
     {
-        if (!IsDue(due) && IsAsWanted(agent.Identity.Current))
+        if (!IsDue(due) && IsUpToDate(agent.Identity.Current))
             return true;
         if (roster.Current is not { } manager)
             return false;

@@ -7,18 +7,18 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.NodeAgent.Clustering;
 
 /// <summary>
-/// The calls by which a host becomes a node, stays one and leaves, and its containers join networks. Any manager will
-/// do: one that does not lead names the one that does, which is asked anew, from the check of its CA on. Nothing is
-/// kept here, and nothing is left behind by a failure.
+/// Sends a host's requests to join, renew and leave, and to attach containers to networks. Any manager can be called: a
+/// follower returns a leader hint, and the request restarts there, including the CA check. The client is stateless,
+/// and a failure leaves nothing to clean up.
 /// </summary>
 public sealed class JoinClient(TimeProvider clock)
 {
-    /// <summary>For everything together.</summary>
+    /// <summary>The total timeout of a request, including redirects to the leader.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
-    private const int MaxAnswerBytes = 64 * 1024;
+    private const int MaxResponseBytes = 64 * 1024;
 
-    /// <summary>The leader may change just then; managers that name each other must not keep a host busy.</summary>
+    /// <summary>Allows for a concurrent leader change, but ends a redirect loop between managers.</summary>
     private const int MaxHints = 2;
 
     /// <summary>
@@ -45,8 +45,8 @@ public sealed class JoinClient(TimeProvider clock)
             return key.Complete(Read(answer).Certificate, ca.ExportCertificatePem());
         }, ct);
 
-    /// <summary>Gets the node's next certificate, of a new key.</summary>
-    /// <exception cref="JoinException">for any failure; the present certificate stays good until its end</exception>
+    /// <summary>Requests the node's next certificate, for a new key.</summary>
+    /// <exception cref="JoinException">for any failure; the current certificate is valid until it expires</exception>
     public Task<NodeIdentity> RenewAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
         TimedAsync(manager, async (address, limited) =>
         {
@@ -68,29 +68,29 @@ public sealed class JoinClient(TimeProvider clock)
                 await PostAsync(client, ClusterPaths.CatchUp, request, limited));
         }, ct);
 
-    /// <summary>Tells the managers that this node leaves on purpose.</summary>
-    /// <exception cref="JoinException">for any failure: they will find out by themselves</exception>
+    /// <summary>Notifies the managers that this node is leaving.</summary>
+    /// <exception cref="JoinException">for any failure; the managers then detect a heartbeat timeout</exception>
     public Task LeaveAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
-        SayAsync(ClusterPaths.Leave, manager, identity, ct);
+        CallAsync(ClusterPaths.Leave, manager, identity, ct);
 
-    /// <summary>Tells the managers that this host could not become what it joined as.</summary>
+    /// <summary>Notifies the managers that this host could not complete its join.</summary>
     /// <exception cref="JoinException">for any failure: its node stays in the cluster's list</exception>
     public Task WithdrawAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
-        SayAsync(ClusterPaths.Withdraw, manager, identity, ct);
+        CallAsync(ClusterPaths.Withdraw, manager, identity, ct);
 
-    /// <summary>Asks for an address on an attachable network, for a container that is no task.</summary>
+    /// <summary>Requests an address on an attachable network for a standalone container.</summary>
     /// <exception cref="JoinException">for any failure</exception>
     public Task<AssignedNetwork> AttachAsync(
         string manager, LiveIdentity identity, AttachRequest request, CancellationToken ct) =>
-        SayAsync(
+        CallAsync(
             ClusterPaths.Attach, manager, identity, RecordSerializer.Serialize(request),
             static answer => RecordSerializer.Deserialize<AssignedNetwork>(answer), ct);
 
-    /// <summary>Gives it back.</summary>
+    /// <summary>Releases a standalone container's address.</summary>
     /// <exception cref="JoinException">for any failure</exception>
     public Task<byte[]> DetachAsync(
         string manager, LiveIdentity identity, DetachRequest request, CancellationToken ct) =>
-        SayAsync(
+        CallAsync(
             ClusterPaths.Detach, manager, identity, RecordSerializer.Serialize(request),
             static answer => answer, ct);
 
@@ -105,10 +105,10 @@ public sealed class JoinClient(TimeProvider clock)
                 await PostAsync(client, ClusterPaths.EngineUse, RecordSerializer.Serialize(request), limited));
         }, ct);
 
-    private Task<byte[]> SayAsync(string path, string manager, LiveIdentity identity, CancellationToken ct) =>
-        SayAsync(path, manager, identity, [], static answer => answer, ct);
+    private Task<byte[]> CallAsync(string path, string manager, LiveIdentity identity, CancellationToken ct) =>
+        CallAsync(path, manager, identity, [], static answer => answer, ct);
 
-    private Task<T> SayAsync<T>(
+    private Task<T> CallAsync<T>(
         string path, string manager, LiveIdentity identity, byte[] body, Func<byte[], T> read, CancellationToken ct) =>
         TimedAsync(manager, async (address, limited) =>
         {
@@ -122,7 +122,7 @@ public sealed class JoinClient(TimeProvider clock)
     {
         BaseAddress = new Uri($"https://{manager}"),
         Timeout = Timeout.InfiniteTimeSpan,
-        MaxResponseContentBufferSize = MaxAnswerBytes,
+        MaxResponseContentBufferSize = MaxResponseBytes,
     };
 
     private static async Task<byte[]> PostAsync(HttpClient client, string path, byte[] body, CancellationToken ct)
@@ -163,11 +163,11 @@ public sealed class JoinClient(TimeProvider clock)
     }
 }
 
-/// <summary>What a host says of itself when it joins.</summary>
+/// <summary>The details that a host sends when it joins.</summary>
 /// <param name="IdempotencyKey">see <see cref="JoinRequest.IdempotencyKey"/></param>
 public sealed record JoiningHost(string Hostname, Availability Availability, string IdempotencyKey = "")
 {
-    /// <summary>The identity of the worker that this host wants to be again.</summary>
+    /// <summary>The host's previous worker identity, if it is rejoining.</summary>
     public NodeIdentity? Former { get; init; }
 
     /// <inheritdoc cref="FormerIdentity.IsRequired"/>

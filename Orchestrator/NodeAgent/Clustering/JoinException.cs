@@ -6,7 +6,7 @@ public sealed class JoinException(JoinFailure failure, string message, Exception
 {
     public JoinFailure Failure { get; } = failure;
 
-    /// <summary><c>ip:port</c> of the manager to ask instead, when the one that refuses names it; else empty.</summary>
+    /// <summary>The leader hint in the rejection, as <c>ip:port</c>; empty if there is none.</summary>
     internal string Leader { get; init; } = "";
 }
 
@@ -18,18 +18,18 @@ public enum JoinFailure
     /// <summary>The manager belongs to another cluster than the token.</summary>
     WrongCluster,
 
-    /// <summary>Nothing answers at the address, or not in time.</summary>
+    /// <summary>The connection failed or timed out.</summary>
     Unreachable,
 
-    /// <summary>Something answers, but not as a manager.</summary>
+    /// <summary>The server at the address is not a manager.</summary>
     NotAManager,
 
     /// <summary>The clocks of the two hosts differ too much.</summary>
     Clock,
 
-    /// <summary>The manager cannot serve anybody just now: the managers have no leader.</summary>
+    /// <summary>The manager is temporarily unavailable, because the cluster has no leader.</summary>
     Unavailable,
 
-    /// <summary>The manager says no for another reason.</summary>
+    /// <summary>The manager rejected the request for another reason.</summary>
     Refused,
 }

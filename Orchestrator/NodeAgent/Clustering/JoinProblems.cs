@@ -4,10 +4,10 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Clustering;
 
-/// <summary>Gives each failure of a join its own words.</summary>
+/// <summary>Maps join failures to error messages.</summary>
 internal static class JoinProblems
 {
-    /// <summary>null for what is none of the expected failures.</summary>
+    /// <summary>Returns null for an unexpected exception.</summary>
     public static JoinException? Of(string manager, Exception error) => error switch
     {
         JoinException known => known,
@@ -26,7 +26,7 @@ internal static class JoinProblems
         _ => null,
     };
 
-    /// <summary>The manager's own words, and what they are about.</summary>
+    /// <summary>Classifies an error response, and includes the manager's message.</summary>
     public static JoinException Refusal(string manager, HttpResponseMessage response, string text)
     {
         var reason = text.Trim().Length > 0 ? text.Trim() : $"status {(int)response.StatusCode}";

@@ -9,12 +9,12 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Engines;
 
-/// <summary>Asks the runtime to describe itself: an engine that is stopped, hangs or restarts marks the node.</summary>
+/// <summary>Polls the runtime's description, and flags the node while the engine is down or hung.</summary>
 internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage storage, EngineEvents events)
 {
-    private static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>How often a runtime that does not answer is asked again.</summary>
+    /// <summary>The polling interval while the runtime is unavailable.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A disk that is short of space may fill up or recover soon.</summary>
@@ -26,7 +26,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private volatile VolumeRemovalResult[] _removals = [];
     private volatile string _memoryPressure = "";
     private volatile bool _isHostStopping;
-    private bool _hasAsked;
+    private bool _hasQueried;
     private long? _unavailableSince;
     private NodeDescription _current = WithHost(
         new NodeDescription { Runtime = agent.Runtime.Kind, RuntimeError = "the runtime has not responded yet" },
@@ -41,7 +41,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             _suspected.Set();
     }
 
-    /// <summary>What the node says of its networks is another thing now.</summary>
+    /// <summary>The node's network description has changed.</summary>
     public void TakeNetworking() => TryReplace();
 
     /// <summary>The node's pushed images have changed.</summary>
@@ -68,14 +68,14 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         Suspect();
     }
 
-    /// <summary>Asks once; the answer, or why there is none, is <see cref="Current"/>.</summary>
+    /// <summary>Queries the runtime once, and stores the result or the error in <see cref="Current"/>.</summary>
     public async Task AskAsync(TimeSpan limit, CancellationToken ct)
     {
         var before = Current;
         var after = await DescribeAsync(before, limit, ct);
         MeasureDisks();
-        var isFirst = !_hasAsked;
-        _hasAsked = true;
+        var isFirst = !_hasQueried;
+        _hasQueried = true;
         if (!TryReplace(after))
             return;
         if (after.RuntimeError.Length > 0)
@@ -86,12 +86,12 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             events.Recovered();
     }
 
-    /// <returns>false when it says the same as before</returns>
-    private bool TryReplace(NodeDescription? told = null)
+    /// <returns>false if the description is unchanged</returns>
+    private bool TryReplace(NodeDescription? reported = null)
     {
         lock (_gate)
         {
-            var next = storage.AddTo(told ?? _current).WithMemoryPressure(_memoryPressure)
+            var next = storage.AddTo(reported ?? _current).WithMemoryPressure(_memoryPressure)
                 with { Networking = agent.Network.Description };
             if (_isHostStopping)
                 next = next with { RuntimeError = HostShutdown.Reason };
@@ -111,7 +111,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
                 : storage.Disks.Current is { Pressure.Length: > 0 } or { Full.Length: > 0 } ? ShortDiskInterval
                 : agent.Options.DescribeInterval;
             await _suspected.WaitAsync(pause, ct);
-            await AskAsync(AnswerLimit, ct);
+            await AskAsync(DescribeTimeout, ct);
         }
     }
 
@@ -130,13 +130,13 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         try
         {
             var removals = _removals;
-            var told = await Timed.RunAsync(agent.Runtime.DescribeAsync, limit, agent.Clock, ct);
+            var reported = await Timed.RunAsync(agent.Runtime.DescribeAsync, limit, agent.Clock, ct);
             _unavailableSince = null;
             if (removals.Length > 0)
-                told = told with { Volumes = (told.Volumes ?? new()) with { Removals = [.. removals] } };
+                reported = reported with { Volumes = (reported.Volumes ?? new()) with { Removals = [.. removals] } };
             if (agent.Options.FormerNodeIds is { IsEmpty: false } former)
-                told = told with { Volumes = (told.Volumes ?? new()) with { FormerNodeIds = former } };
-            return WithHost(told, agent) with { Resources = WithGeneric(told.Resources, agent.Options) };
+                reported = reported with { Volumes = (reported.Volumes ?? new()) with { FormerNodeIds = former } };
+            return WithHost(reported, agent) with { Resources = WithGeneric(reported.Resources, agent.Options) };
         }
         catch (RuntimeException e)
         {
@@ -147,10 +147,10 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         }
     }
 
-    private static NodeDescription WithHost(NodeDescription told, AgentContext agent) => told with
+    private static NodeDescription WithHost(NodeDescription reported, AgentContext agent) => reported with
     {
         Hostname = agent.Options.Hostname,
-        EngineLabels = told.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
+        EngineLabels = reported.EngineLabels.SetItems(agent.Options.EngineLabels.RemoveRange(DerivedLabels.All)),
         DaemonVersion = agent.Options.DaemonVersion,
         Reserved = agent.Options.Reserved,
         Abilities = OptionRules.SupportedAbilities | AgentAbilities.Conditions | AgentAbilities.Teams
@@ -161,8 +161,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
     };
 
-    private static NodeResources WithGeneric(NodeResources told, AgentOptions options) =>
-        told with { Generic = [.. told.Generic.Union(options.GenericResources)] };
+    private static NodeResources WithGeneric(NodeResources reported, AgentOptions options) =>
+        reported with { Generic = [.. reported.Generic.Union(options.GenericResources)] };
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime currently cannot start tasks: {Error}")]
     private partial void LogLost(string error);
@@ -177,13 +177,13 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private partial void LogAnswers(string version);
 }
 
-/// <summary>Whom the monitor tells.</summary>
+/// <summary>The monitor's callbacks.</summary>
 internal sealed record EngineEvents
 {
-    /// <summary>The description is another one.</summary>
+    /// <summary>The description has changed.</summary>
     public required Action Changed { get; init; }
 
-    /// <summary>The runtime answers again, after it did not.</summary>
+    /// <summary>The runtime responds again after an outage.</summary>
     public required Action Recovered { get; init; }
 
     /// <summary>Called after each request that the runtime failed to answer.</summary>

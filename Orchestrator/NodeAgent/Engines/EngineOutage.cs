@@ -53,7 +53,7 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
             };
         var failed = ended with { State = TaskState.Failed, Message = "failed" };
         return task.Unhealthy
-            ? failed.WithError(TaskEnd.IllnessOf(task))
+            ? failed.WithError(TaskEnd.UnhealthyReason(task))
             : failed.WithError(ReleasedTexts.EngineOutage, TaskError.Of(TaskErrorKind.EngineEvent));
     }
 

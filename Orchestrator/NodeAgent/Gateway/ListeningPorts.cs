@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>On which TCP ports somebody takes connections in the network namespace of a process.</summary>
+/// <summary>Finds the listening TCP ports in the network namespace of a process.</summary>
 internal static class ListeningPorts
 {
     /// <summary>State of a socket, as the kernel writes it.</summary>
@@ -14,7 +14,7 @@ internal static class ListeningPorts
     private const string Opening = "03";
     private const string ClosedByPeer = "08";
 
-    /// <summary>Bytes to send and to read; of a socket that listens, connections that nobody has taken.</summary>
+    /// <summary>Empty send and receive queues. For a listening socket, an empty accept queue.</summary>
     private const string Empty = "00000000:00000000";
     private const string OnlyFinToSend = "00000001:";
     private const string Ipv4Mapped = "0000000000000000FFFF0000";
@@ -28,10 +28,10 @@ internal static class ListeningPorts
     /// <summary>ESTABLISHED, SYN_RECV, CLOSE_WAIT and the closing states: a client may still wait for data.</summary>
     private static readonly ImmutableArray<string> Open = [Established, Opening, ClosedByPeer, .. Closing];
 
-    /// <summary>Ends of addresses that only the namespace itself reaches: 127.x.x.x and ::1, bytes turned.</summary>
+    /// <summary>Suffixes of the loopback addresses 127.x.x.x and ::1, in the kernel's reversed byte order.</summary>
     private static readonly ImmutableArray<string> Loopback = ["7F", "00000000000000000000000001000000"];
 
-    /// <returns>false also when the process is gone; true when this daemon may not look</returns>
+    /// <returns>false if the process has exited; true if this daemon lacks permission to check</returns>
     public static bool Has(int pid, IEnumerable<uint> ports, bool oneIsEnough)
     {
         if (Find(pid) is not { } listening)
@@ -39,12 +39,12 @@ internal static class ListeningPorts
         return oneIsEnough ? ports.Any(listening.Contains) : ports.All(listening.Contains);
     }
 
-    /// <returns>nothing if the process is gone, or if this daemon may not look</returns>
+    /// <returns>empty if the process has exited, or if this daemon lacks permission to check</returns>
     public static IEnumerable<uint> Of(int pid) => Find(pid) ?? [];
 
-    /// <summary>Others have connections to what listens there.</summary>
+    /// <summary>Whether the listening ports have open connections.</summary>
     /// <param name="onlyUnserved">
-    /// count those alone that the program has not taken yet, or whose bytes are still on the way to it or from it
+    /// count only connections that are not yet accepted, or that have unread or unsent data
     /// </param>
     public static bool AreInUse(int pid, bool onlyUnserved) =>
         TableOf(pid) is { } table && AreInUse(table, onlyUnserved);
@@ -98,7 +98,7 @@ internal static class ListeningPorts
         ? !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal)
         : state == Opening || (queues != Empty && (state == Listening || IsOpen(state)));
 
-    /// <param name="isIn">by state and queues</param>
+    /// <param name="isIn">filters by socket state and queue sizes</param>
     private static IEnumerable<uint> PortsOf(IEnumerable<string> table, Func<string, string, bool> isIn)
     {
         foreach (var line in table)
@@ -109,7 +109,7 @@ internal static class ListeningPorts
                 yield return uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
     }
 
-    /// <returns>empty when the process is gone; null when this daemon may not look</returns>
+    /// <returns>empty if the process has exited; null if this daemon lacks permission</returns>
     private static List<string>? TableOf(int pid)
     {
         try

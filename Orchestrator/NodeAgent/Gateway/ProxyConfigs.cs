@@ -9,7 +9,7 @@ internal static class ProxyConfigs
     /// <param name="before">
     /// its services keep their virtual addresses after their last mesh port, because open connections stay at the proxy
     /// </param>
-    internal static ProxyConfig Of(NetworkWishes desired, ProxyConfig? before = null)
+    internal static ProxyConfig Of(NetworkIntent desired, ProxyConfig? before = null)
     {
         var view = desired.View;
         var retained = (before?.Services ?? []).Where(service => !service.VirtualAddresses.IsEmpty)
@@ -49,7 +49,7 @@ internal static class ProxyConfigs
 
     /// <summary>A joining task's first call neither bypasses the mesh nor comes from an unknown caller.</summary>
     /// <param name="mesh">as in the router's rules</param>
-    internal static bool IsMeshReady(NetworkWishes desired, MeshDiversion mesh, TaskId id)
+    internal static bool IsMeshReady(NetworkIntent desired, MeshDiversion mesh, TaskId id)
     {
         if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
             return true;
@@ -132,7 +132,7 @@ internal static class ProxyConfigs
             .Concat(service.Aliases.Where(one => !one.IsFormer).Select(one => new MeshTarget(one.Address, one.Port)))
         select target;
 
-    private static ImmutableArray<ProxyNetwork> NetworksOf(NetworkWishes desired)
+    private static ImmutableArray<ProxyNetwork> NetworksOf(NetworkIntent desired)
     {
         var sites = desired.View.Services.Values.Where(service => service.Http is { Routes.IsEmpty: false })
             .SelectMany(service => service.Endpoints, (service, endpoint) => (endpoint.Network, service.Id))
@@ -149,14 +149,14 @@ internal static class ProxyConfigs
         ];
     }
 
-    private static HashSet<NetworkId> LocalNetworks(NetworkWishes desired) => Callable(
+    private static HashSet<NetworkId> LocalNetworks(NetworkIntent desired) => Callable(
         desired,
         desired.View.Tasks.Values.Where(task => task.Node == desired.View.Self)
             .SelectMany(task => task.Addresses).Select(address => address.Network)
             .Concat(desired.Joining.Values.SelectMany(task => task.Networks).Select(joined => joined.Network.Id)));
 
     /// <summary>Without the ingress network, whose tasks cannot call each other.</summary>
-    private static HashSet<NetworkId> Callable(NetworkWishes desired, IEnumerable<NetworkId> networks) =>
+    private static HashSet<NetworkId> Callable(NetworkIntent desired, IEnumerable<NetworkId> networks) =>
         [.. networks.Intersect(desired.Networks.Where(network => !network.Ingress).Select(network => network.Id))];
 
     private static ProxyService RowOf(RoutedService service, HashSet<NetworkId> networks) => new()

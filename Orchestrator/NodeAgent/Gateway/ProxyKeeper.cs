@@ -31,7 +31,7 @@ internal sealed partial class ProxyKeeper(
     private readonly SocketMatchProbe _socketMatch =
         new(ct => ProxyRules.ProbeSocketMatchAsync(programs, settings.HasIpv6, ct), time, logger);
 
-    private NetworkWishes? _desired;
+    private NetworkIntent? _desired;
     private ProxyConfig _config = new();
     private byte[] _bytes = [];
 
@@ -105,7 +105,7 @@ internal sealed partial class ProxyKeeper(
     /// When it returns, every proxy has applied the configuration or was killed. Failures go to <see cref="Error"/>.
     /// </summary>
     /// <param name="desired">its routes are in the kernel already</param>
-    internal async Task ApplyAsync(NetworkWishes desired, CancellationToken ct)
+    internal async Task ApplyAsync(NetworkIntent desired, CancellationToken ct)
     {
         await _turn.WaitAsync(ct);
         try
@@ -144,7 +144,7 @@ internal sealed partial class ProxyKeeper(
     public void Dispose() => _turn.Dispose();
 
     /// <returns>the error to report</returns>
-    private async Task<string> ReconcileAsync(NetworkWishes desired, CancellationToken ct)
+    private async Task<string> ReconcileAsync(NetworkIntent desired, CancellationToken ct)
     {
         if (!ReferenceEquals(desired, _desired))
         {

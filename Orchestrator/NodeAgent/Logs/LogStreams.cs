@@ -13,9 +13,7 @@ namespace Orchestrator.NodeAgent.Logs;
 /// </summary>
 internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners)
 {
-    /// <summary>
-    /// Requests above the limit are told so; those above this many times the limit are not even told.
-    /// </summary>
+    /// <summary>Requests above the limit get an error. Above this multiple of the limit, they are ignored.</summary>
     private const int Overload = 2;
 
     private readonly Lock _lock = new();
@@ -114,7 +112,7 @@ internal sealed class LogCall(
                     until => WriteAsync(stream, until), reading, unread, ended.Token),
                 EndAsync,
                 ct);
-            // The manager may answer long before it has read everything: it is done when its response ends.
+            // The response headers may arrive early. The manager has read everything only when its response ends.
             await using var body = await response.Content.ReadAsStreamAsync(reading.Token);
             await body.CopyToAsync(Stream.Null, reading.Token);
         }

@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Usage;
 
 namespace Orchestrator.NodeAgent.Logs;
 
-/// <summary>Reads the log of one task; where it cannot, one line says why.</summary>
+/// <summary>Reads one task's log. On failure, writes one line with the reason.</summary>
 internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
 {
     private readonly MemberLogReader _members = new(agent, runners);
@@ -123,9 +123,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         };
     }
 
-    /// <summary>
-    /// What is known of a container that has just been created is not all: whether it has a terminal, say.
-    /// </summary>
+    /// <summary>The cached view of a newly created container is incomplete: it lacks the TTY flag, for one.</summary>
     private async Task<ContainerObservation?> CompleteAsync(ContainerObservation seen, CancellationToken ct) =>
         seen.State == ContainerState.Created ? await agent.Runtime.InspectAsync(seen.ContainerId, ct) : seen;
 

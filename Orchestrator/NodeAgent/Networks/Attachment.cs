@@ -5,13 +5,13 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
-/// One task's end of one network, as a text: in the options of its container, then in the alias of its interface. That
-/// is all the state there is, so every later version must still read it.
+/// A task's attachment to one network, stored as text in its container's options and then in its interface's alias.
+/// There is no other state, so every later version must be able to parse it.
 /// </summary>
 /// <example><code>gate@1 addr@10.0.1.5 gw@10.0.1.1 net@1 subnet@10.0.1.0/24 mtu@1450 also@10.0.2.9</code></example>
 public sealed record Attachment
 {
-    /// <summary>The task's way outside; true for one of its networks at most.</summary>
+    /// <summary>Whether this network has the task's default route. True for at most one of its networks.</summary>
     public bool IsGate { get; init; }
 
     public required IPAddress Address { get; init; }
@@ -37,7 +37,7 @@ public sealed record Attachment
     /// <summary>The task's addresses on its other networks.</summary>
     public ImmutableArray<IPAddress> Others { get; init; } = [];
 
-    /// <returns>null when it is not a whole one</returns>
+    /// <returns>null if a required field is missing or invalid</returns>
     public static Attachment? Parse(string text)
     {
         var parts = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -4,43 +4,43 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>Tells the runtime which networks there are, whenever that changes or it may have forgotten.</summary>
+/// <summary>Syncs the cluster's networks to the runtime, after a change or when it may have lost them.</summary>
 internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetworks known)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan SyncTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.EngineNetworkKeeper");
-    private readonly Signal _look = new(agent.Clock);
+    private readonly Signal _changed = new(agent.Clock);
 
-    /// <summary>There may be something to tell.</summary>
-    public void Look() => _look.Set();
+    /// <summary>Requests a sync.</summary>
+    public void Look() => _changed.Set();
 
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
         {
-            await _look.WaitAsync(ct);
-            if (known.Told is { } told && !await TryTellAsync(told, ct))
+            await _changed.WaitAsync(ct);
+            if (known.Told is { } desired && !await TrySyncAsync(desired, ct))
             {
                 await Task.Delay(RetryDelay, agent.Clock, ct);
-                _look.Set();
+                _changed.Set();
             }
         }
     }
 
-    private async Task<bool> TryTellAsync(ToldNetworks told, CancellationToken ct)
+    private async Task<bool> TrySyncAsync(ReceivedNetworks desired, CancellationToken ct)
     {
         try
         {
-            ImmutableArray<RuntimeNetwork> networks = [.. told.Networks.Values.Select(ToRuntime)];
+            ImmutableArray<RuntimeNetwork> networks = [.. desired.Networks.Values.Select(ToRuntime)];
             return await Timed.RunAsync(
                 async token =>
                 {
                     await agent.Runtime.KeepNetworksAsync(networks, token);
                     return true;
                 },
-                Limit, agent.Clock, ct);
+                SyncTimeout, agent.Clock, ct);
         }
         catch (RuntimeException e)
         {

@@ -1,24 +1,24 @@
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>What the agent itself keeps of the managers' word on networks; any thread may ask.</summary>
+/// <summary>The agent's cache of the networks that the managers sent. Any thread may read it.</summary>
 internal sealed class KnownNetworks
 {
-    private volatile ToldNetworks? _told;
+    private volatile ReceivedNetworks? _current;
 
-    /// <summary>Told when there is another word.</summary>
+    /// <summary>Called after each update.</summary>
     public Action Changed { get; set; } = static () => { };
 
-    /// <summary>null: no manager has said anything yet.</summary>
-    public ToldNetworks? Told => _told;
+    /// <summary>Null until the first update.</summary>
+    public ReceivedNetworks? Told => _current;
 
     public void Take(NetworkSet set)
     {
-        var told = set.Complete || _told is null ? ToldNetworks.Nothing : _told;
-        _told = new ToldNetworks(
-            told.Networks
+        var before = set.Complete || _current is null ? ReceivedNetworks.Nothing : _current;
+        _current = new ReceivedNetworks(
+            before.Networks
                 .RemoveRange(set.GoneNetworks.Select(network => network.Value))
                 .SetItems(set.Networks.Select(network => KeyValuePair.Create(network.Id.Value, network))),
-            told.Guests
+            before.Guests
                 .RemoveRange(set.GoneTasks.Select(task => task.Value))
                 .SetItems(set.Tasks.Where(task => task.IsGuest && task.Node == set.Self)
                     .Select(task => KeyValuePair.Create(task.Id.Value, task))));
@@ -28,10 +28,10 @@ internal sealed class KnownNetworks
 
 /// <param name="Networks">by id</param>
 /// <param name="Guests">this node's attached containers, by endpoint</param>
-internal sealed record ToldNetworks(
+internal sealed record ReceivedNetworks(
     ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedDictionary<string, RoutedTask> Guests)
 {
-    public static ToldNetworks Nothing { get; } = new(
+    public static ReceivedNetworks Nothing { get; } = new(
         ImmutableSortedDictionary.Create<string, RoutedNetwork>(StringComparer.Ordinal),
         ImmutableSortedDictionary.Create<string, RoutedTask>(StringComparer.Ordinal));
 }

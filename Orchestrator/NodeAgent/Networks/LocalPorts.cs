@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
-/// Ports of this host (mode=host) that lead to its tasks with networks: the runtime binds none for these, so their
-/// numbers are chosen and told here.
+/// Host ports (mode=host) of local tasks that have networks. The runtime binds no ports for these tasks, so this class
+/// chooses and reports the port numbers.
 /// </summary>
 internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskRecord>> tasks, Func<bool> hasEngine)
 {
@@ -15,19 +15,19 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     private ImmutableArray<PublishedTask> _published = [];
 
     /// <summary>The task has a network namespace of its own with addresses that other nodes know.</summary>
-    public static bool IsForItself(Assignment task) => task.Networks.Any(joined => joined.Address.Length > 0);
+    public static bool HasOverlayAddress(Assignment task) => task.Networks.Any(joined => joined.Address.Length > 0);
 
-    /// <summary>Others may send it connections.</summary>
+    /// <summary>Whether the task may receive connections.</summary>
     public static bool MayServe(TaskRecord task) =>
-        task.Status.State == TaskState.Running && IsForItself(task.Assignment);
+        task.Status.State == TaskState.Running && HasOverlayAddress(task.Assignment);
 
-    /// <summary>A running container, with the ports that lead to it.</summary>
+    /// <summary>Adds the published ports to a running container's observation.</summary>
     public static ContainerObservation AddTo(ContainerObservation container, TaskRecord task) =>
-        container.State == ContainerState.Running && IsForItself(task.Assignment)
+        container.State == ContainerState.Running && HasOverlayAddress(task.Assignment)
             ? container with { Ports = NumbersOf(task) }
             : container;
 
-    /// <summary>A task has changed.</summary>
+    /// <summary>Call when a task has changed.</summary>
     public void Look()
     {
         lock (_gate)
@@ -43,7 +43,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     /// <summary>As with ports that an engine binds: from the start of the container to its end.</summary>
     private bool IsPublished(TaskRecord task) =>
         task.Status is { Ports.IsEmpty: false, State: TaskState.Starting or TaskState.Running }
-        && (IsForItself(task.Assignment) || NeedsLoopbackRule(task));
+        && (HasOverlayAddress(task.Assignment) || NeedsLoopbackRule(task));
 
     /// <summary>
     /// Engines before 28 let neighbours reach a port that they bind on 127.0.0.1. Such a task is reported without its
@@ -60,12 +60,12 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
                 Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
             }),
         ],
-        IsForItself(task.Assignment) ? task.Status.Ports : []);
+        HasOverlayAddress(task.Assignment) ? task.Status.Ports : []);
 
     private static string KeyOf(PublishedTask task) =>
         $"{task.Task} {string.Join(' ', task.Ports.Select(port => $"{port.Protocol}{port.HostIp}:{port.Published}"))}";
 
-    /// <summary>A number that was chosen once stays.</summary>
+    /// <summary>A dynamically chosen port is kept.</summary>
     private static ImmutableArray<PortConfig> NumbersOf(TaskRecord task) =>
     [
         .. task.Assignment.HostPorts.Select(port => port.Published > 0
@@ -74,7 +74,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
                 ?? port with { Published = FreeNumber(port.Protocol) }),
     ];
 
-    /// <summary>A free port, as the host gives it to a program that asks for no certain one.</summary>
+    /// <summary>Gets a free ephemeral port by binding port 0.</summary>
     private static uint FreeNumber(PortProtocol protocol)
     {
         using var socket = protocol == PortProtocol.Udp

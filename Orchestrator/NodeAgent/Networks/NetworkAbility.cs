@@ -3,11 +3,11 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>Finds out whether a host can have networks, without touching what it has.</summary>
+/// <summary>Checks whether a host supports networks, without changing its configuration.</summary>
 internal static class NetworkAbility
 {
-    /// <summary>Everything that a router is made of, in a namespace that ends with the command.</summary>
-    private static readonly ImmutableArray<string> Rehearsal =
+    /// <summary>Tries every kernel feature that a router needs, in a temporary namespace.</summary>
+    private static readonly ImmutableArray<string> FeatureTest =
     [
         "unshare", "--net", "--", "sh", "-c", """
             ip link add vx0 type vxlan id 1 dstport 4789 || { echo 'VXLAN (module vxlan)' >&2; exit 1; }
@@ -17,14 +17,14 @@ internal static class NetworkAbility
         FrameAddresses.Redirect,
     ];
 
-    /// <returns>why it can have none, and what to do; empty when it can</returns>
+    /// <returns>the problem and its remedy; empty if networks are supported</returns>
     internal static async Task<string> ProblemAsync(NetworkPrograms programs, CancellationToken ct)
     {
         if (Words(Environment.IsPrivilegedProcess, ProgramFiles.Has) is { Length: > 0 } problem)
             return problem;
         try
         {
-            await programs.RunAsync("", Rehearsal, FrameAddresses.Rules + RouterRules.Text(), ct);
+            await programs.RunAsync("", FeatureTest, FrameAddresses.Rules + RouterRules.Text(), ct);
             return "";
         }
         catch (NetworkException e)
@@ -33,7 +33,7 @@ internal static class NetworkAbility
         }
     }
 
-    /// <returns>empty when neither rights nor programs are missing</returns>
+    /// <returns>empty if the daemon is root and all programs exist</returns>
     internal static string Words(bool isRoot, Func<string, bool> has)
     {
         if (!isRoot)

@@ -1,17 +1,17 @@
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>All that the managers have said of the networks, one <see cref="NetworkSet"/> after the other.</summary>
+/// <summary>The node's view of the networks, built by applying each <see cref="NetworkSet"/> in order.</summary>
 internal sealed record NetworkView
 {
     internal static readonly NetworkView Empty = new();
 
-    /// <summary>More than a node ends while another one's daemon is away.</summary>
-    private const int MostFormer = 500;
+    /// <summary>More tasks than a node stops while another node's daemon is down.</summary>
+    private const int MaxFormer = 500;
 
-    /// <summary>Of the last set that is in it; 0 before the first one.</summary>
+    /// <summary>The number of the last applied set; 0 before the first.</summary>
     internal ulong Number { get; init; }
 
-    /// <summary>Number of this node; 0 until it is told.</summary>
+    /// <summary>This node's number; 0 until the managers send it.</summary>
     internal int Self { get; init; }
 
     internal int DataPort { get; init; } = Defaults.DataPort;
@@ -34,7 +34,7 @@ internal sealed record NetworkView
     internal ImmutableSortedDictionary<string, ServedCertificate> Certificates { get; init; } =
         Ordinal<ServedCertificate>();
 
-    /// <summary>Tasks that this node had, the last ones: others may not have heard yet that they are gone.</summary>
+    /// <summary>This node's most recently removed tasks. Other nodes may still route to them.</summary>
     internal ImmutableArray<RoutedTask> Former { get; init; } = [];
 
     /// <returns>null when sets between the two are missing</returns>
@@ -64,7 +64,7 @@ internal sealed record NetworkView
             Proxy = set.Proxy ?? before.Proxy,
             Certificates = before.Certificates.RemoveRange(set.GoneCertificates)
                 .SetItems(set.Certificates.Select(certificate => KeyValuePair.Create(certificate.Host, certificate))),
-            Former = [.. Former.Concat(gone.Where(task => task.Node == set.Self)).TakeLast(MostFormer)],
+            Former = [.. Former.Concat(gone.Where(task => task.Node == set.Self)).TakeLast(MaxFormer)],
         };
     }
 
@@ -78,7 +78,7 @@ internal sealed record NetworkView
         return replacements.Length == 0 ? null : this with { Tasks = Tasks.SetItems(replacements) };
     }
 
-    /// <summary>Everything in one set, which makes the same view again.</summary>
+    /// <summary>A complete set from which this view can be rebuilt.</summary>
     internal NetworkSet Whole() => new()
     {
         Complete = true,

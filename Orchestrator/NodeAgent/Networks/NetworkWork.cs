@@ -12,10 +12,10 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>All that the kernel is to carry, at one moment.</summary>
-/// <param name="Published">ports of the host's own that lead to tasks of this node</param>
-/// <param name="Joining">tasks that were made ready here, by id</param>
-internal sealed record NetworkWishes(
+/// <summary>The desired state of the host's data plane.</summary>
+/// <param name="Published">host ports that are forwarded to this node's tasks</param>
+/// <param name="Joining">the tasks that were prepared on this node, by ID</param>
+internal sealed record NetworkIntent(
     NetworkView View, ImmutableArray<PublishedTask> Published, ImmutableDictionary<TaskId, TaskNetworks> Joining)
 {
     /// <summary>Networks that tasks of this node are on, or are about to be.</summary>
@@ -27,24 +27,24 @@ internal sealed record NetworkWishes(
             .DistinctBy(network => network.Id),
     ];
 
-    /// <summary>A host whose cluster uses no networks stays as it is.</summary>
-    internal bool NeedARouter => Networks.Any(network => !network.Ingress) || !Published.IsEmpty
+    /// <summary>A host is left untouched while its cluster uses no networks.</summary>
+    internal bool NeedsRouter => Networks.Any(network => !network.Ingress) || !Published.IsEmpty
         || !Joining.IsEmpty
         || View.Services.Values.Any(service => !service.Ports.IsEmpty || service.Http is { Routes.IsEmpty: false })
         || View.Tasks.Values.Any(task => task.Node == View.Self && !task.Addresses.IsEmpty);
 }
 
 /// <summary>
-/// Makes the kernel carry what is wished, by the differences to what it carries. Used by one caller at a time, but for
-/// <see cref="KeepAsync"/>, which may take long.
+/// Reconciles the kernel's network configuration with the desired state. Calls must be serialized, except for
+/// <see cref="KeepAsync"/>, which may be slow.
 /// </summary>
 internal sealed partial class NetworkWork : IDisposable
 {
     /// <summary>The kernel removes IPv6 from a device with a smaller MTU.</summary>
     private const int MinIpv6Mtu = 1280;
 
-    /// <summary>Of a port of a single address of the host.</summary>
-    private static readonly string NoRoom =
+    /// <summary>The error for a port that is published on one host address.</summary>
+    private static readonly string LimitReached =
         $"(limit reached: ports can be published on at most {OverlayAddresses.MostEntries} addresses of a host)";
 
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
@@ -65,27 +65,27 @@ internal sealed partial class NetworkWork : IDisposable
     private readonly NetlinkMonitor _ruleChanges;
     private readonly RepairSchedule _repairs = new();
 
-    /// <summary>Chains of networks that are carried no more, on which interfaces may still be.</summary>
+    /// <summary>Chains of removed networks, which interfaces may still use.</summary>
     private readonly HashSet<string> _former = [];
 
-    /// <summary>What the router holds; null: nobody knows.</summary>
+    /// <summary>The router's current state; null if unknown.</summary>
     private RouterState? _state;
 
-    /// <summary>All of it is in force; null: perhaps nothing is.</summary>
-    private volatile NetworkWishes? _done;
+    /// <summary>The last state that was fully applied; null if unknown.</summary>
+    private volatile NetworkIntent? _applied;
 
-    /// <summary>The view whose clients have been seen to; null: a daemon before this one did it.</summary>
+    /// <summary>The last view for which clients were moved; null if only a previous daemon has moved any.</summary>
     private NetworkView? _rotation;
     private LocalPortPlan _local = LocalPortPlan.Empty;
 
-    /// <summary>Counts how often the router or its way to the others was made anew, or a network grew.</summary>
-    private volatile int _made = 1;
+    /// <summary>Incremented when the router or its link is recreated, a network grows, or policies change.</summary>
+    private volatile int _generation = 1;
 
-    /// <summary>How often it had been when <see cref="KeepAsync"/> began that has seen to all last.</summary>
-    private volatile int _kept;
+    /// <summary>The generation at the start of the last complete <see cref="KeepAsync"/>.</summary>
+    private volatile int _keptGeneration;
 
     /// <summary>The inputs of the last repair of the router's sets.</summary>
-    private (NetworkWishes? Wishes, string Links, string Resolvers) _repairedSets;
+    private (NetworkIntent? Wishes, string Links, string Resolvers) _repairedSets;
     private string _hostRules = "";
     private string _hostListing = "";
     private string _names = "";
@@ -128,20 +128,20 @@ internal sealed partial class NetworkWork : IDisposable
     /// <summary>Path of the router's namespace.</summary>
     internal string Space => _router.Space;
 
-    /// <summary>Longest packet of the host itself.</summary>
+    /// <summary>The underlay MTU.</summary>
     internal int DeviceMtu => _deviceMtu;
 
-    /// <summary>Longest packet of a task.</summary>
+    /// <summary>The MTU of tasks.</summary>
     internal int Mtu => _link?.Mtu ?? DataLink.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
 
-    /// <summary>Published ports that lead to no task here, each with why, as people read them.</summary>
+    /// <summary>Published ports that this node cannot forward, each with a human-readable reason.</summary>
     internal ImmutableArray<string> TakenPorts { get; private set; } = [];
 
-    /// <summary>Tasks may join: there is a helper for the router, and the host's firewall lets it work.</summary>
-    internal bool IsKept => _kept == _made;
+    /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
+    internal bool IsKept => _keptGeneration == _generation;
 
     /// <summary>If true, call <see cref="ApplyAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
-    internal bool HasPendingResets => _done is not null && _flows.HasPendingResets;
+    internal bool HasPendingResets => _applied is not null && _flows.HasPendingResets;
 
     internal static async Task<NetworkWork> CreateAsync(
         NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
@@ -152,52 +152,52 @@ internal sealed partial class NetworkWork : IDisposable
         return work;
     }
 
-    /// <summary>All ways and rules are in force when it returns.</summary>
-    /// <param name="look">look at all that others may have changed, too</param>
+    /// <summary>Applies all routes and rules.</summary>
+    /// <param name="look">also detect and repair external changes</param>
     /// <param name="routed">called as soon as the router has the routes and rules, even if a later part fails</param>
-    /// <exception cref="NetworkException">it cannot be done; the next call begins anew</exception>
-    internal async Task ApplyAsync(NetworkWishes wishes, bool look, Action routed, CancellationToken ct)
+    /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
+    internal async Task ApplyAsync(NetworkIntent intent, bool look, Action routed, CancellationToken ct)
     {
         try
         {
             var repair = look && IsRepairDue();
-            if (_state is null || repair || !SameWays(_done?.View, wishes.View))
-                await StandAsync(wishes.View, ct);
-            await Policies.FilterAsync(wishes, isUnknown: _state is null, ct);
-            _local = _local.Next(wishes.Published);
-            await RouteAsync(wishes, look, routed, ct);
-            await PublishAsync(wishes, look, repair, ct);
+            if (_state is null || repair || !SamePeers(_applied?.View, intent.View))
+                await EnsureRouterAsync(intent.View, ct);
+            await Policies.FilterAsync(intent, isUnknown: _state is null, ct);
+            _local = _local.Next(intent.Published);
+            await RouteAsync(intent, look, routed, ct);
+            await PublishAsync(intent, look, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
             await _uplink.ReleaseAsync(ct);
             if (repair)
                 _repairs.Complete(DrainNotifications());
-            await Policies.ShapeAsync(wishes.View, Mtu, ct);
+            await Policies.ShapeAsync(intent.View, Mtu, ct);
             if (look)
                 await EndFormerAsync(ct);
-            var hasGrown = wishes.View.Networks.Any(network => network.Value.ExtraSubnets.Length
-                > _done?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
-            var mustSave = PolicyEnforcer.HavePoliciesChanged(_done?.View, wishes.View);
-            _done = wishes;
+            var hasGrown = intent.View.Networks.Any(network => network.Value.ExtraSubnets.Length
+                > _applied?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
+            var mustSave = PolicyEnforcer.HavePoliciesChanged(_applied?.View, intent.View);
+            _applied = intent;
             if (mustSave || hasGrown)
-                _made++;
+                _generation++;
         }
         catch
         {
-            (_state, _done, _hostListing) = (null, null, "");
+            (_state, _applied, _hostListing) = (null, null, "");
             throw;
         }
     }
 
     /// <summary>
-    /// Sees to what no connection waits for: that tasks can join and ask for names, and what others may have changed.
+    /// Maintenance that no connection waits for: keeps the driver and DNS running, and repairs external changes.
     /// </summary>
-    /// <param name="look">look at all of it, not only whether the helper lives</param>
-    /// <returns>what the kernel carries; null when that is not certain, and nothing was done</returns>
-    /// <exception cref="NetworkException">it cannot be done</exception>
+    /// <param name="look">check everything, not only that the helper is running</param>
+    /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
+    /// <exception cref="NetworkException">maintenance failed</exception>
     internal async Task<NetworkView?> KeepAsync(bool look, CancellationToken ct)
     {
-        var router = _made;
-        if (_done is not { View: var view } wishes)
+        var router = _generation;
+        if (_applied is not { View: var view } intent)
             return null;
         await _extraRoutes.AddAsync(view.Networks.Values, ct);
         if (!look && IsKept)
@@ -207,27 +207,27 @@ internal sealed partial class NetworkWork : IDisposable
         }
         await Task.WhenAll(_helper.EnsureAsync(ct), _firewall.OpenAsync(InnerPort(view), ct));
         var resolvers = DnsServers.Elements(_settings.Resolvers);
-        var inputs = (wishes, string.Join(' ', _router.ReadLinkNames()), resolvers);
+        var inputs = (intent, string.Join(' ', _router.ReadLinkNames()), resolvers);
         if (!IsKept || inputs != _repairedSets)
         {
             await Connector.MendAsync(ct);
             await _programs.RunAsync(_router.Space, Nft, resolvers, ct);
             _repairedSets = inputs;
         }
-        _kept = router;
+        _keptGeneration = router;
         return view;
     }
 
-    /// <summary>Whether the host has all rules that it was given. Changes nothing.</summary>
-    internal async Task<bool> HasRulesAsync(CancellationToken ct) => _done is null
-        || (await ListAsync(ct) == _hostListing && await _firewall.IsOpenAsync(InnerPort(_done.View), ct));
+    /// <summary>Whether all installed host rules still exist. Read-only.</summary>
+    internal async Task<bool> HasRulesAsync(CancellationToken ct) => _applied is null
+        || (await ListAsync(ct) == _hostListing && await _firewall.IsOpenAsync(InnerPort(_applied.View), ct));
 
-    /// <summary>Nothing is left of it.</summary>
+    /// <summary>Removes all network configuration from the host.</summary>
     internal async Task RemoveAsync(CancellationToken ct)
     {
         if (!await _router.IsFreeAsync(ct))
             return;
-        (_state, _done, _hostListing, _link) = (null, null, "", null);
+        (_state, _applied, _hostListing, _link) = (null, null, "", null);
         _guard.Keep([], look: false);
         if (Directory.Exists(_settings.Directory))
             await _helper.EndAsync();
@@ -261,8 +261,8 @@ internal sealed partial class NetworkWork : IDisposable
 
     private int? DrainNotifications() => _routingChanges.Drain() + _ruleChanges.Drain();
 
-    /// <summary>The router is there, with the way to the others.</summary>
-    private async Task StandAsync(NetworkView view, CancellationToken ct)
+    /// <summary>Ensures that the router and its link to the other nodes exist.</summary>
+    private async Task EnsureRouterAsync(NetworkView view, CancellationToken ct)
     {
         var text = view.Nodes.TryGetValue(view.Self, out var self) ? self.Address : _settings.DataAddress;
         if (!IPAddress.TryParse(text, out var address))
@@ -281,8 +281,8 @@ internal sealed partial class NetworkWork : IDisposable
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null;
         var link = new DataLink(view.Self, DataPlan.PortOf(view), local, taskMtu);
 
-        // What takes frames in the open and what takes encrypted ones may change places.
-        var seen = await _router.SeeAsync(ct);
+        // VXLAN and WireGuard may swap ports, so an outdated link is removed first.
+        var seen = await _router.ObserveAsync(ct);
         var linked = link.CanReuse(seen.Link);
         if (seen.Link is not null && !linked)
         {
@@ -303,7 +303,7 @@ internal sealed partial class NetworkWork : IDisposable
         if (!seen.Stands || !linked)
         {
             _state = null;
-            _made++;
+            _generation++;
         }
         if (!seen.Stands)
             RouterMade(_logger, _router.Space);
@@ -315,37 +315,37 @@ internal sealed partial class NetworkWork : IDisposable
     private async Task<ImmutableArray<HostDevice>> DevicesAsync(CancellationToken ct) =>
         HostDevice.Read(await _programs.RunAsync(_settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct));
 
-    /// <summary>Ways first, then the rules that send connections there, then what nobody uses any more.</summary>
-    private async Task RouteAsync(NetworkWishes wishes, bool look, Action routed, CancellationToken ct)
+    /// <summary>Adds routes first, then the rules that use them, and removes unused routes last.</summary>
+    private async Task RouteAsync(NetworkIntent intent, bool look, Action routed, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
-        var wanted = RouterState.Of(wishes.View, wishes.Networks, _local.Ports, _settings.HasIpv6, mesh);
+        var wanted = RouterState.Of(intent.View, intent.Networks, _local.Ports, _settings.HasIpv6, mesh);
         var before = _state is null ? await _router.RemainsAsync(ct) : new RouterRemains([], _state.Links);
         var redirected = wanted.KeepFormerRoutes(before.Links);
         var change = _state is null
-            ? RouterChange.Anew(before.Chains, before.Links, wanted)
+            ? RouterChange.FromScratch(before.Chains, before.Links, wanted)
             : RouterChange.Between(_state, wanted);
         await RunAsync(["bridge", "-batch", "-"], change.Forwarding, ct);
         await RunAsync(["ip", "-batch", "-"], change.Links, ct);
         await RunAsync(Nft, change.Rules, ct);
         Mesh = mesh;
         routed();
-        WriteNames(wishes);
+        WriteNames(intent);
         if (change.Leftovers.Length > 0)
             await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);
         _state = wanted;
         _former.ExceptWith(wanted.Chains.Keys);
         _former.UnionWith(change.FormerNetworks);
-        await ResetChangedNamesAsync(wishes.View, ct);
-        var primaries = PrimaryRoutes.Moved(_rotation, wishes.View);
-        if (HaveTasksLeft(wishes.View) || primaries.Count > 0 || _flows.HasPendingResets
+        await ResetChangedNamesAsync(intent.View, ct);
+        var primaries = PrimaryRoutes.Moved(_rotation, intent.View);
+        if (HaveTasksLeft(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
             || (look && redirected.Count > 0))
-            await MoveClientsAsync(wishes, wanted, redirected, primaries, ct);
+            await MoveClientsAsync(intent, wanted, redirected, primaries, ct);
         else
-            _rotation = wishes.View;
+            _rotation = intent.View;
     }
 
-    /// <summary>An interface may be on its network for longer than the cluster has it.</summary>
+    /// <summary>Deletes the chains of removed networks, once no interface uses them.</summary>
     private async Task EndFormerAsync(CancellationToken ct)
     {
         foreach (var chain in _former.ToArray())
@@ -386,17 +386,17 @@ internal sealed partial class NetworkWork : IDisposable
     private bool HaveTasksLeft(NetworkView view) => _rotation is null || !_rotation.Tasks.Values.All(task =>
         view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
 
-    /// <summary>Who has no connection yet with a task that gets no new clients any more goes to another one.</summary>
-    /// <param name="redirected">addresses of former tasks, whose routes go with their last connection</param>
+    /// <summary>Moves clients without an established connection away from tasks that no longer serve.</summary>
+    /// <param name="redirected">addresses of former tasks, whose routes are removed with their last connection</param>
     /// <param name="primaries">the new primary of each virtual address whose primary has changed</param>
     private async Task MoveClientsAsync(
-        NetworkWishes wishes, RouterState state, HashSet<IPAddress> redirected,
+        NetworkIntent intent, RouterState state, HashSet<IPAddress> redirected,
         IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
-        var view = wishes.View;
+        var view = intent.View;
         var leaving = AddressesOf(view.Tasks.Values.Where(task => !task.Serves).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
-        known.UnionWith(AddressesOf(wishes.Joining.Values.SelectMany(task => task.Networks)
+        known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Networks)
             .Select(joined => new NetworkAddress
             {
                 Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
@@ -407,8 +407,8 @@ internal sealed partial class NetworkWork : IDisposable
         var unused = redirected.ToHashSet();
         redirected.ExceptWith(known);
 
-        // A daemon before this one may have known others.
-        var subnets = wishes.Networks
+        // A previous daemon may have known other tasks in these subnets.
+        var subnets = intent.Networks
             .SelectMany(network => network.ExtraSubnets.Add(network.Subnet).Add(network.Subnet6))
             .Where(text => text.Length > 0).Select(IPNetwork.Parse).ToArray();
         try
@@ -440,13 +440,13 @@ internal sealed partial class NetworkWork : IDisposable
             .OfType<IPAddress>(),
     ];
 
-    private async Task PublishAsync(NetworkWishes wishes, bool look, bool repair, CancellationToken ct)
+    private async Task PublishAsync(NetworkIntent intent, bool look, bool repair, CancellationToken ct)
     {
         var local = _local.Ports;
-        var everywhere = wishes.View.Services.Values.SelectMany(service => service.Ports)
+        var everywhere = intent.View.Services.Values.SelectMany(service => service.Ports)
             .Where(port => port.Published > 0)
             .Select(port => new LocalPortKey(port.Protocol, null, port.Published))
-            .Concat(ProxyRules.GatewayPorts(wishes.View).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
+            .Concat(ProxyRules.GatewayPorts(intent.View).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
             .Concat(local.Select(port => port.Key))
             .ToHashSet();
         var taken = _guard.Keep(everywhere, look);
@@ -455,16 +455,16 @@ internal sealed partial class NetworkWork : IDisposable
         TakenPorts =
         [
             .. taken.Where(port => !reserved.Contains(port.Key)).Select(port => $"{port.Key} {port.Value}")
-                .Concat(_local.Unfit.Select(port => $"{port} {NoRoom}"))
+                .Concat(_local.Unfit.Select(port => $"{port} {LimitReached}"))
                 .Order(StringComparer.Ordinal),
         ];
         var rules = HostRules.Text(
             everywhere.Where(port => port.Address is null && !taken.ContainsKey(port)),
             local.Where(port => port.Key.Address is not null && !taken.ContainsKey(port.Key)), excepted,
             _uplink.Range4, _uplink.Range6,
-            wishes.View.Tasks.Values.Any(task => task.Node == wishes.View.Self && task.Namespace.Length > 0));
+            intent.View.Tasks.Values.Any(task => task.Node == intent.View.Self && task.Namespace.Length > 0));
         rules += HostRules.TrustedProxies(
-            wishes.View.Proxy, ProxyRules.GatewayPorts(wishes.View), _uplink.Range4, _uplink.Range6);
+            intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
         if (rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListAsync(ct) == _hostListing))
             return;
         await _programs.RunAsync(_settings.HostSpace, Nft, rules, ct);
@@ -500,13 +500,13 @@ internal sealed partial class NetworkWork : IDisposable
     }
 
     /// <summary>Whether nodes are reached as before.</summary>
-    private static bool SameWays(NetworkView? before, NetworkView after) =>
+    private static bool SamePeers(NetworkView? before, NetworkView after) =>
         before is not null && before.Self == after.Self && before.DataPort == after.DataPort
         && before.Nodes.Values.SequenceEqual(after.Nodes.Values);
 
-    private void WriteNames(NetworkWishes wishes)
+    private void WriteNames(NetworkIntent intent)
     {
-        var table = DnsTables.Of(wishes.View, wishes.Networks, wishes.Joining.Values);
+        var table = DnsTables.Of(intent.View, intent.Networks, intent.Joining.Values);
         var text = JsonSerializer.Serialize(table, NameTableJson.Default.DnsTable);
         var path = _settings.NamesFile;
         if (text == _names && File.Exists(path))
@@ -524,7 +524,7 @@ internal sealed partial class NetworkWork : IDisposable
             await _programs.RunAsync(_router.Space, command, input, ct);
     }
 
-    /// <summary>For what may be gone already, or not be free yet.</summary>
+    /// <summary>For removals of things that may already be gone, or still be in use.</summary>
     private async Task<bool> TryAsync(ImmutableArray<string> command, string input, CancellationToken ct)
     {
         try

@@ -11,8 +11,8 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
-/// The networks of this host: takes what the managers and the agent say, and makes the kernel carry it. What it has
-/// made goes on without it.
+/// This host's data plane: programs the kernel from the managers' updates and the agent's tasks. The configuration
+/// keeps working while the daemon is down.
 /// </summary>
 /// <remarks>
 /// Four loops. Connections depend on the first one, which therefore never waits for the disk or for a slow program.
@@ -21,11 +21,11 @@ namespace Orchestrator.NodeAgent.Networks;
 /// </remarks>
 public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 {
-    /// <summary>Changes that come together are made together, but for those that a task waits for.</summary>
-    private static readonly TimeSpan Gather = TimeSpan.FromMilliseconds(50);
+    /// <summary>Batches changes, except those that a task is waiting for.</summary>
+    private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Without a helper no task finds a name; whether it lives costs a look at three files.</summary>
-    private static readonly TimeSpan HelperLook = TimeSpan.FromSeconds(2);
+    /// <summary>DNS fails without the helper, and checking it only takes three file lookups.</summary>
+    private static readonly TimeSpan HelperPoll = TimeSpan.FromSeconds(2);
 
     /// <summary>Without a session for this long, the managers count as lost. It outlasts an election.</summary>
     private static readonly TimeSpan ManagerTimeout = TimeSpan.FromSeconds(10);
@@ -51,18 +51,18 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly Lock _gate = new();
     private readonly List<WaitingTask> _waiting = [];
 
-    private NetworkWishes _wishes = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
+    private NetworkIntent _desired = new(NetworkView.Empty, [], ImmutableDictionary<TaskId, TaskNetworks>.Empty);
     private NodeNetworking _description;
     private NetworkWork? _work;
-    private RoutedWishes? _routed;
-    private ulong _inForce;
+    private RoutedState? _routed;
+    private ulong _applied;
     private long? _sessionLostAt;
     private volatile bool _removed;
 
-    /// <summary>Why tasks cannot join networks, though this host carries them; empty when they can.</summary>
+    /// <summary>Why tasks cannot join networks although routing works; empty if they can.</summary>
     private volatile string _obstacle = "";
 
-    /// <summary>Counts complete sets: each begins a count of its own.</summary>
+    /// <summary>Counts complete sets, each of which restarts the set numbering.</summary>
     private int _count;
 
     public NodeNetwork(NodeNetworkSettings settings, TimeProvider time, ILoggerFactory loggers)
@@ -84,7 +84,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public NodeNetworking Description => Volatile.Read(ref _description);
 
-    public ulong InForce => Volatile.Read(ref _inForce);
+    public ulong InForce => Volatile.Read(ref _applied);
 
     public Action Changed { get; set; } = static () => { };
 
@@ -96,12 +96,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             if (set.Complete)
             {
                 _count++;
-                Volatile.Write(ref _inForce, 0);
+                Volatile.Write(ref _applied, 0);
             }
-            if (_wishes.View.With(set) is { } view)
-                _wishes = _wishes with { View = view };
+            if (_desired.View.With(set) is { } view)
+                _desired = _desired with { View = view };
             else
-                SetMissing(_logger, set.AppliesTo, _wishes.View.Number);
+                SetMissing(_logger, set.AppliesTo, _desired.View.Number);
         }
         if (_demand.IsUrgent)
             _hurry.Set();
@@ -114,9 +114,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             _sessionLostAt ??= _time.GetTimestamp();
             if (_time.GetElapsedTime(_sessionLostAt.Value) < ManagerTimeout
-                || _wishes.View.WithoutManagers() is not { } view)
+                || _desired.View.WithoutManagers() is not { } view)
                 return;
-            _wishes = _wishes with { View = view };
+            _desired = _desired with { View = view };
         }
         _signal.Set();
     }
@@ -130,7 +130,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         NetworkView view;
         lock (_gate)
-            view = _wishes.View;
+            view = _desired.View;
         var peers = view.Nodes.Values.Where(node => node.Number != view.Self && IPAddress.IsValid(node.Address));
         var encrypts = view.Nodes.GetValueOrDefault(view.Self)?.PublicKey.Length > 0;
         return new FirewallNeeds(AddressesOf(_ => true), view.DataPort)
@@ -145,13 +145,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public RoutedNetwork? Find(NetworkId id)
     {
         lock (_gate)
-            return _wishes.View.Networks.GetValueOrDefault(id.Value);
+            return _desired.View.Networks.GetValueOrDefault(id.Value);
     }
 
     public void Publish(ImmutableArray<PublishedTask> tasks)
     {
         lock (_gate)
-            _wishes = _wishes with { Published = tasks };
+            _desired = _desired with { Published = tasks };
         _signal.Set();
     }
 
@@ -159,7 +159,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Task[] loops =
-            [CarryAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token), ProbePeersAsync(stop.Token)];
+            [ApplyLoopAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token), ProbePeersAsync(stop.Token)];
         await Task.WhenAny(loops);
         await stop.CancelAsync();
         await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -187,7 +187,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         var waiting = new WaitingTask(task.Task);
         lock (_gate)
         {
-            _wishes = _wishes with { Joining = _wishes.Joining.SetItem(task.Task, task) };
+            _desired = _desired with { Joining = _desired.Joining.SetItem(task.Task, task) };
             _waiting.Add(waiting);
         }
         _hurry.Set();
@@ -216,7 +216,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         await connector.JoinAsync(task, pid, joins, ct);
         RoutedTask? routed;
         lock (_gate)
-            routed = _wishes.View.Tasks.GetValueOrDefault(task.Value);
+            routed = _desired.View.Tasks.GetValueOrDefault(task.Value);
         if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } gate)
             OnDisk(() => _namespaces.Add(task.Value, gate.Address, pid));
     }
@@ -224,7 +224,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         lock (_gate)
-            _wishes = _wishes with { Joining = _wishes.Joining.Remove(task) };
+            _desired = _desired with { Joining = _desired.Joining.Remove(task) };
         _signal.Set();
         OnDisk(() =>
         {
@@ -266,17 +266,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    /// <summary>Looks at what is in the way of tasks' traffic. Changes nothing.</summary>
+    /// <summary>Diagnoses the tasks' connectivity. Read-only.</summary>
     /// <returns>null where no networks are used</returns>
-    /// <exception cref="NetworkException">this host cannot look</exception>
+    /// <exception cref="NetworkException">the checks cannot run on this host</exception>
     public async Task<NetworkFacts?> ExamineAsync(CancellationToken ct)
     {
         NetworkView view;
         lock (_gate)
         {
-            if (!_wishes.NeedARouter)
+            if (!_desired.NeedsRouter)
                 return null;
-            view = _wishes.View;
+            view = _desired.View;
         }
         if (Description.Error.Length > 0 || _work is not { } work)
             return new NetworkFacts { Error = Description.Error };
@@ -317,9 +317,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             : throw new NetworkException("the networks of this host are not ready yet");
     }
 
-    private async Task CarryAsync(CancellationToken ct)
+    private async Task ApplyLoopAsync(CancellationToken ct)
     {
-        var (failures, begun, problem, lookedAt) = (0, false, "", _time.GetTimestamp());
+        var (failures, begun, problem, checkedAt) = (0, false, "", _time.GetTimestamp());
         while (true)
         {
             try
@@ -332,9 +332,9 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                     begun = true;
                 }
                 _keyChecked.TrySetResult();
-                var look = _time.GetElapsedTime(lookedAt) >= _settings.Look;
+                var look = _time.GetElapsedTime(checkedAt) >= _settings.Look;
                 if (look)
-                    lookedAt = _time.GetTimestamp();
+                    checkedAt = _time.GetTimestamp();
                 if (look && problem.Length == 0)
                     await UseSavedViewAsync(repairs: true, ct);
                 await StepAsync(problem, look, ct);
@@ -343,11 +343,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             catch (Exception e) when (!ct.IsCancellationRequested)
             {
                 failures++;
-                Refuse(e);
+                FailWaiting(e);
             }
             var pause = _work is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.Look;
             await _signal.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
-            await _hurry.WaitAsync(Gather, ct);
+            await _hurry.WaitAsync(Debounce, ct);
         }
     }
 
@@ -355,7 +355,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         while (true)
         {
-            await (_work is { Proxy.IsActive: true } ? _proxy.WaitAsync(HelperLook, ct) : _proxy.WaitAsync(ct));
+            await (_work is { Proxy.IsActive: true } ? _proxy.WaitAsync(HelperPoll, ct) : _proxy.WaitAsync(ct));
             if (Volatile.Read(ref _routed) is not { } routed || _work?.Proxy is not { } proxy)
                 continue;
             var mesh = proxy.Mesh;
@@ -368,28 +368,28 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 _hurry.Set();
                 _signal.Set();
             }
-            var isNews = routed.Complete is var (number, count) && Acknowledge(number, count);
+            var changed = routed.Complete is var (number, count) && Acknowledge(number, count);
             var (error, failing) = (proxy.Error, proxy.FailingRoutes);
             var isDescribed = Describe(before =>
                 before.ProxyError == error && before.FailingRoutes.SequenceEqual(failing)
                     ? before
                     : before with { ProxyError = error, FailingRoutes = failing });
-            if (!isDescribed && isNews)
+            if (!isDescribed && changed)
                 Changed();
         }
     }
 
     private async Task KeepAsync(CancellationToken ct)
     {
-        var (failures, lookedAt) = (0, _time.GetTimestamp());
+        var (failures, checkedAt) = (0, _time.GetTimestamp());
         using var routingChanges = NetlinkMonitor.ForRouting(_settings.HostSpace);
         DescribeRoutes();
         while (true)
         {
-            await _keep.WaitAsync(failures == 0 ? HelperLook : Retry.Delay(failures, 0), ct);
-            var look = failures > 0 || _time.GetElapsedTime(lookedAt) >= _settings.Look;
+            await _keep.WaitAsync(failures == 0 ? HelperPoll : Retry.Delay(failures, 0), ct);
+            var look = failures > 0 || _time.GetElapsedTime(checkedAt) >= _settings.Look;
             if (look)
-                lookedAt = _time.GetTimestamp();
+                checkedAt = _time.GetTimestamp();
             try
             {
                 if (routingChanges.Drain() != 0 || look)
@@ -401,7 +401,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             {
                 failures++;
                 _obstacle = e.Message;
-                Refuse(e);
+                FailWaiting(e);
             }
         }
     }
@@ -412,12 +412,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         while (true)
         {
             await Task.Delay(monitor.Pause, _time, ct);
-            var wishes = Volatile.Read(ref _wishes);
+            var desired = Volatile.Read(ref _desired);
             ImmutableArray<int> silent = [];
             try
             {
-                if (!_removed && wishes.NeedARouter && _work is { } work)
-                    silent = await monitor.ProbeAsync(work.Space, wishes.View, _time, ct);
+                if (!_removed && desired.NeedsRouter && _work is { } work)
+                    silent = await monitor.ProbeAsync(work.Space, desired.View, _time, ct);
             }
             catch (NetworkException)
             {
@@ -441,13 +441,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             if (_removed || _work is not { } work)
                 return;
-            var isNews = !work.IsKept || _obstacle.Length > 0;
+            var changed = !work.IsKept || _obstacle.Length > 0;
             if (await work.KeepAsync(look, ct) is not { } view)
                 return;
             _obstacle = "";
-            if (isNews)
+            if (changed)
                 _signal.Set(); // tasks may wait for it
-            if (isNews || look || _saved.IsUrgent(view))
+            if (changed || look || _saved.IsUrgent(view))
                 Save(view);
         }
         finally
@@ -456,7 +456,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    /// <summary>A full disk costs the host nothing but what it would know after its next start.</summary>
+    /// <summary>A failed save, as on a full disk, only affects the view that is used after a reboot.</summary>
     private void Save(NetworkView view)
     {
         try
@@ -470,8 +470,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     }
 
     /// <summary>
-    /// After a start of the host nothing is there, and managers may be away for long: what they said last is carried. A
-    /// router that is there knows better than the file.
+    /// After a reboot the router is gone, and the managers may be unreachable for long, so the saved view is applied.
+    /// An existing router is more current than the file.
     /// </summary>
     private async Task BeginAsync(CancellationToken ct)
     {
@@ -483,14 +483,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <param name="repairs">also if the router exists, but it or the host's rules are broken</param>
     private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
     {
-        if (Volatile.Read(ref _wishes).View.Self != 0 || _saved.Load() is not { } view)
+        if (Volatile.Read(ref _desired).View.Self != 0 || _saved.Load() is not { } view)
             return;
         var space = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
         if (File.Exists(space.Path) && (!repairs || await IsIntactAsync(space, ct)))
             return;
         lock (_gate)
-            if (_wishes.View.Self == 0)
-                _wishes = _wishes with { View = view with { Number = 0 } };
+            if (_desired.View.Self == 0)
+                _desired = _desired with { View = view with { Number = 0 } };
     }
 
     private async Task<bool> IsIntactAsync(RouterNamespace space, CancellationToken ct) =>
@@ -498,41 +498,41 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         && (await _programs.RunAsync(_settings.HostSpace, ["nft", "list", "tables"], "", ct))
             .Split('\n').Contains($"table {HostRules.Table}");
 
-    /// <summary>Makes what is wished at this moment, and tells who waits for it.</summary>
+    /// <summary>Applies the current desired state, and completes the waiting tasks.</summary>
     private async Task StepAsync(string problem, bool look, CancellationToken ct)
     {
         await _working.WaitAsync(ct);
         try
         {
-            NetworkWishes wishes;
+            NetworkIntent desired;
             ImmutableArray<WaitingTask> waiting;
             int count;
             lock (_gate)
-                (wishes, waiting, count) = (_wishes, [.. _waiting], _count);
+                (desired, waiting, count) = (_desired, [.. _waiting], _count);
 
-            // Before the managers have spoken there is nothing to compare with: what the kernel has goes on.
-            if (_removed || wishes.View.Self == 0)
+            // Until the managers send a view, the kernel's existing configuration is kept.
+            if (_removed || desired.View.Self == 0)
                 return;
 
             // The files show that an earlier daemon has left a router, whose addresses may have to change.
-            var applies = problem.Length == 0 && (wishes.NeedARouter || _work is not null
+            var applies = problem.Length == 0 && (desired.NeedsRouter || _work is not null
                 || File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory));
             if (applies)
             {
                 _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
 
-                // To its end: what a daemon leaves half made stays so until the next one has heard from the managers.
+                // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
                 await _work.ApplyAsync(
-                    wishes, look, () => PassToProxy(new RoutedWishes(wishes, _routed?.Complete)),
+                    desired, look, () => PassToProxy(new RoutedState(desired, _routed?.Complete)),
                     CancellationToken.None);
                 if (!_work.IsKept)
                     _keep.Set();
             }
 
-            // A node that applies nothing acknowledges at once, so that nobody waits for it.
-            Finish(!applies && Acknowledge(wishes.View.Number, count), problem, wishes, waiting);
+            // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
+            Finish(!applies && Acknowledge(desired.View.Number, count), problem, desired, waiting);
             if (applies)
-                PassToProxy(new RoutedWishes(wishes, (wishes.View.Number, count)));
+                PassToProxy(new RoutedState(desired, (desired.View.Number, count)));
         }
         finally
         {
@@ -540,7 +540,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private void PassToProxy(RoutedWishes routed)
+    private void PassToProxy(RoutedState routed)
     {
         Volatile.Write(ref _routed, routed);
         _proxy.Set();
@@ -551,26 +551,26 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         lock (_gate)
         {
-            var isNews = count == _count && InForce < number;
-            if (isNews)
-                Volatile.Write(ref _inForce, number);
-            return isNews;
+            var changed = count == _count && InForce < number;
+            if (changed)
+                Volatile.Write(ref _applied, number);
+            return changed;
         }
     }
 
-    private void Finish(bool isNews, string problem, NetworkWishes wishes, ImmutableArray<WaitingTask> waiting)
+    private void Finish(bool changed, string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
     {
         foreach (var one in waiting)
             if (problem.Length > 0)
                 one.Done.TrySetException(new NetworkException(problem));
-            else if (_work is { IsKept: true } work && ProxyConfigs.IsMeshReady(wishes, work.Mesh, one.Task))
+            else if (_work is { IsKept: true } work && ProxyConfigs.IsMeshReady(desired, work.Mesh, one.Task))
                 one.Done.TrySetResult(work.Mtu);
-        if (!Describe(problem.Length > 0 ? problem : _obstacle) && isNews)
+        if (!Describe(problem.Length > 0 ? problem : _obstacle) && changed)
             Changed();
     }
 
-    /// <summary>Whoever waits may ask again.</summary>
-    private void Refuse(Exception error)
+    /// <summary>Fails the waiting tasks, which may retry.</summary>
+    private void FailWaiting(Exception error)
     {
         Failed(_logger, error.Message, error is NetworkException ? null : error);
         ImmutableArray<WaitingTask> waiting;
@@ -581,7 +581,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         Describe(error.Message);
     }
 
-    /// <returns>whether it was another description before</returns>
+    /// <returns>whether the description has changed</returns>
     private bool Describe(string error)
     {
         var taken = _work?.TakenPorts ?? [];
@@ -621,7 +621,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         return path;
     }
 
-    /// <exception cref="NetworkException">the disk is full, or lets nobody write</exception>
+    /// <exception cref="NetworkException">the disk is full or not writable</exception>
     private static void OnDisk(Action work)
     {
         try
@@ -636,13 +636,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private string ResolverPath(TaskId task) => Path.Combine(_settings.Directory, "resolv", task.Value);
 
-    /// <summary>Wishes whose routes the router has.</summary>
+    /// <summary>A desired state whose routes have been applied.</summary>
     /// <param name="Complete">
     /// the last set that was applied in full and so may be acknowledged, with the count of complete sets at that time
     /// </param>
-    private sealed record RoutedWishes(NetworkWishes Wishes, (ulong Number, int Count)? Complete);
+    private sealed record RoutedState(NetworkIntent Wishes, (ulong Number, int Count)? Complete);
 
-    /// <summary>A task whose networks are to be ready; gets the longest packet that they carry.</summary>
+    /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>
     private sealed record WaitingTask(TaskId Task)
     {
         internal TaskCompletionSource<int> Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -2,8 +2,8 @@ using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>What the daemon tells its <see cref="NodeNetwork"/> of the host.</summary>
-/// <param name="DataDirectory">of the daemon; absolute</param>
+/// <summary>The host settings of a <see cref="NodeNetwork"/>.</summary>
+/// <param name="DataDirectory">the daemon's data directory, as an absolute path</param>
 /// <param name="Binary">path of this program</param>
 /// <param name="DataAddress">IP address for the traffic between nodes; empty: the one that the managers see</param>
 public sealed record NodeNetworkSettings(string DataDirectory, string Binary, string DataAddress)
@@ -14,25 +14,25 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     public Action<string, byte[]> WriteSecret { get; init; } =
         static (path, content) => DurableFile.Replace(path, content);
 
-    /// <summary>The engine finds the driver <c>swarmnet</c> there; empty where no engine is.</summary>
+    /// <summary>The socket of the engine's <c>swarmnet</c> network driver; empty if there is no engine.</summary>
     public string Plugin { get; init; } = "/run/docker/plugins/swarmnet.sock";
 
-    /// <summary>Names the host's own name servers, which tasks are answered by for names outside.</summary>
+    /// <summary>Lists the host's name servers, which resolve external names for tasks.</summary>
     public string Resolvers { get; init; } = "/etc/resolv.conf";
 
-    /// <summary>In memory, so that changes of names wait for no disk. A host that starts has none of it.</summary>
+    /// <summary>In memory, so that DNS changes never wait for the disk. Empty after a reboot.</summary>
     public string MemoryDirectory { get; init; } = "/run/swarmnet";
 
     /// <summary>Path of the network namespace that is the host's; empty: the daemon's own.</summary>
     public string HostSpace { get; init; } = "";
 
     /// <summary>
-    /// Path of a program that makes WireGuard interfaces instead of the kernel, such as <c>wireguard-go</c>; the
-    /// environment's <c>SWARMNET_WIREGUARD</c> says it. Empty: the kernel does.
+    /// Path of a userspace WireGuard implementation such as <c>wireguard-go</c>, from the environment variable
+    /// <c>SWARMNET_WIREGUARD</c>. Empty to use the kernel's.
     /// </summary>
     public string WireGuardProgram { get; init; } = Environment.GetEnvironmentVariable("SWARMNET_WIREGUARD") ?? "";
 
-    /// <summary>The host's end of all encrypted ways: a WireGuard interface.</summary>
+    /// <summary>The WireGuard interface for all encrypted traffic.</summary>
     public string TunnelDevice { get; init; } = "sn1";
 
     /// <summary>Some kernels are started without it; then tasks have IPv4 addresses only.</summary>
@@ -41,13 +41,13 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>How long after the host's boot its engine may still be starting; zero without an engine.</summary>
     public TimeSpan EngineBootTime { get; init; }
 
-    /// <summary>Between two looks at what others may have changed on the host.</summary>
+    /// <summary>The interval of the checks for external changes to the host.</summary>
     public TimeSpan Look { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a task must be absent from the routes before its idle clients are reset.</summary>
     public TimeSpan ResetDelay { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>A <see cref="DnsTable"/>; several daemons of a machine do not meet.</summary>
+    /// <summary>A <see cref="DnsTable"/>. The hash separates several daemons on one machine.</summary>
     internal string NamesFile => Path.Combine(MemoryDirectory, $"names-{StableHash.Of(DataDirectory):x16}");
 
     /// <summary>See <see cref="Core.Model.ProxyFiles"/>.</summary>
@@ -56,6 +56,6 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>See <see cref="Core.Model.AccessLogFiles"/>.</summary>
     internal string AccessLogDirectory => Path.Combine(Directory, "access");
 
-    /// <summary>All that networks keep on the disk.</summary>
+    /// <summary>Holds all persistent network state.</summary>
     internal string Directory => Path.Combine(DataDirectory, "network");
 }

@@ -3,12 +3,12 @@ using Orchestrator.NodeAgent.Networks.Dns;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>What a task's runtime is told, so that the task joins its networks.</summary>
+/// <summary>Builds the settings with which the runtime connects a task to its networks.</summary>
 internal static class TaskAttachments
 {
-    /// <param name="mtu">longest packet that its networks carry</param>
-    /// <param name="hasIpv6">the kernel takes addresses of IPv6</param>
-    /// <returns>an <see cref="Attachment"/> a network, as text; empty for one that the engine carries itself</returns>
+    /// <param name="mtu">the MTU of the task's networks</param>
+    /// <param name="hasIpv6">the kernel supports IPv6</param>
+    /// <returns>one <see cref="Attachment"/> text per network; empty for a network of the engine's own</returns>
     internal static ImmutableArray<string> Of(TaskNetworks task, int mtu, bool hasIpv6)
     {
         // Chosen with the IPv6 addresses, like the managers' first address of the task, whatever this host supports.
@@ -19,13 +19,13 @@ internal static class TaskAttachments
         [
             .. task.Networks.Select(network => network.Network.ForeignDriver.Length > 0
                 ? ""
-                : Make(network, task, network.Network.Id == gate, mtu).ToString()),
+                : Create(network, task, network.Network.Id == gate, mtu).ToString()),
         ];
     }
 
     /// <summary>
-    /// The gateway is the only server: it forwards to the service's own. Without a search domain, host names with a dot
-    /// would make one.
+    /// The gateway is the only name server; it forwards to the service's servers. The search line is always written,
+    /// because resolvers would otherwise derive a search domain from a hostname with a dot.
     /// </summary>
     /// <returns>empty when only the engine's networks are joined</returns>
     internal static string ResolverText(TaskNetworks task, DnsConfig host)
@@ -43,17 +43,14 @@ internal static class TaskAttachments
             + $"options {string.Join(' ', options)}\n";
     }
 
-    /// <summary>
-    /// The way outside, one of a task's networks: not an internal one if there is another, and one with IPv6 rather
-    /// than without.
-    /// </summary>
+    /// <summary>The network for the default route. Prefers a non-internal network, then one with IPv6.</summary>
     private static AssignedNetwork? GateOf(TaskNetworks task) =>
         task.Networks.Where(network => network.Network.ForeignDriver.Length == 0)
             .OrderBy(network => network.Network.Internal ? 1 : 0)
             .ThenBy(network => network.Address6.Length == 0 ? 1 : 0)
             .FirstOrDefault();
 
-    private static Attachment Make(AssignedNetwork network, TaskNetworks task, bool isGate, int mtu)
+    private static Attachment Create(AssignedNetwork network, TaskNetworks task, bool isGate, int mtu)
     {
         var (own, on) = (network, network.Network);
         try

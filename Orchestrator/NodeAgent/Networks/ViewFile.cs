@@ -3,8 +3,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.NodeAgent.Networks;
 
 /// <summary>
-/// What the managers said last, kept for a host that starts while no manager answers. Written now and then: it need not
-/// be the newest. It holds the gateway's private keys, so autolock encrypts it.
+/// Saves the network view, for a host that boots while no manager is reachable. It is written periodically and may be
+/// stale. It holds the gateway's private keys, so autolock encrypts it.
 /// </summary>
 internal sealed class ViewFile(NodeNetworkSettings settings)
 {
@@ -12,7 +12,7 @@ internal sealed class ViewFile(NodeNetworkSettings settings)
     private NetworkView? _saved;
     private NetworkView _attempted = NetworkView.Empty;
 
-    /// <returns>null when there is none that can be read</returns>
+    /// <returns>null if the file is missing or unreadable</returns>
     internal NetworkView? Load()
     {
         try

@@ -6,21 +6,21 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Probes;
 
-/// <param name="IsYes">null: the question could not be put, which says nothing of the task</param>
-/// <param name="Why">in words, unless it is a yes</param>
-internal readonly record struct ProbeAnswer(bool? IsYes, string Why)
+/// <param name="IsYes">whether the probe succeeded; null if it could not be run, which is not the task's fault</param>
+/// <param name="Why">the reason; empty on success</param>
+internal readonly record struct ProbeResult(bool? IsYes, string Why)
 {
-    public static ProbeAnswer Yes { get; } = new(true, "");
+    public static ProbeResult Yes { get; } = new(true, "");
 
-    public static ProbeAnswer No(string why) => new(false, Plain(why));
+    public static ProbeResult No(string why) => new(false, Plain(why));
 
-    public static ProbeAnswer None(string why) => new(null, Plain(why));
+    public static ProbeResult None(string why) => new(null, Plain(why));
 
-    /// <summary>Programs write colours and worse, and this is shown on somebody's terminal.</summary>
+    /// <summary>Replaces control characters, such as colour codes, because the text is shown in terminals.</summary>
     private static string Plain(string text) => string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c));
 }
 
-/// <summary>Puts one question to a running task, from within its own network.</summary>
+/// <summary>Runs one probe against a running task, from inside its network namespace.</summary>
 internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
 {
     /// <summary>Expands the variables in the command line of an exec probe.</summary>
@@ -31,8 +31,8 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
     public Func<string, CancellationToken, Task<string>> Hide { get; init; } =
         static (output, _) => Task.FromResult(output);
 
-    /// <param name="address">where the task listens for others</param>
-    public async Task<ProbeAnswer> AskAsync(
+    /// <param name="address">the task's own address</param>
+    public async Task<ProbeResult> AskAsync(
         TaskProbe probe, ContainerObservation container, IPAddress address, CancellationToken ct)
     {
         var limit = LongWait.Capped(probe.Times.Timeout);
@@ -48,28 +48,28 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            return ProbeAnswer.None(e.Message);
+            return ProbeResult.None(e.Message);
         }
     }
 
-    private async Task<ProbeAnswer> RunAsync(
+    private async Task<ProbeResult> RunAsync(
         ContainerObservation container, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         var end = await runtime.ExecuteAsync(container.ContainerId, command, limit, ct);
         var words = end.ExitCode != 0 && await Hide(end.LastWords, ct) is { Length: > 0 } shown ? $": {shown}" : "";
         return end.ExitCode switch
         {
-            0 => ProbeAnswer.Yes,
-            null => ProbeAnswer.No($"the probe command timed out after {Words(limit)}{words}"),
-            { } code => ProbeAnswer.No($"the probe command exited with code {code}{words}"),
+            0 => ProbeResult.Yes,
+            null => ProbeResult.No($"the probe command timed out after {FormatDuration(limit)}{words}"),
+            { } code => ProbeResult.No($"the probe command exited with code {code}{words}"),
         };
     }
 
-    private async Task<ProbeAnswer> ConnectAsync(
+    private async Task<ProbeResult> ConnectAsync(
         TaskProbe probe, ProbeDialer dialer, TimeSpan limit, CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(limit, clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        using var timer = new CancellationTokenSource(limit, clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var what = probe.Way switch
         {
             ProbeWay.Http => $"GET {probe.Target}",
@@ -85,22 +85,22 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
                 failure = await GrpcProbe.CheckAsync(probe.Target, dialer, either.Token);
             else
                 (await dialer.ConnectAsync(OptionTypes.ParsePort(probe.Target), either.Token)).Dispose();
-            return failure is null ? ProbeAnswer.Yes : ProbeAnswer.No($"{what}: {failure}");
+            return failure is null ? ProbeResult.Yes : ProbeResult.No($"{what}: {failure}");
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return ProbeAnswer.No($"{what}: no response within {Words(limit)}");
+            return ProbeResult.No($"{what}: no response within {FormatDuration(limit)}");
         }
         catch (HttpRequestException e) when (e.InnerException is NetworkException closed)
         {
-            return ProbeAnswer.None(closed.Message);
+            return ProbeResult.None(closed.Message);
         }
         catch (Exception e) when (e is SocketException or HttpRequestException or IOException)
         {
-            return ProbeAnswer.No($"{what}: {(e.InnerException as SocketException ?? e).Message}");
+            return ProbeResult.No($"{what}: {(e.InnerException as SocketException ?? e).Message}");
         }
     }
 
-    private static string Words(TimeSpan limit) =>
+    private static string FormatDuration(TimeSpan limit) =>
         DurationSyntax.Format(limit.Ticks * TimeSpan.NanosecondsPerTick);
 }

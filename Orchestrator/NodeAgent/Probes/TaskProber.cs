@@ -6,32 +6,31 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Probes;
 
-/// <summary>What a probe says of a task from now on.</summary>
+/// <summary>A change in a task's probe status.</summary>
 /// <param name="Kind">readiness, liveness or role</param>
-/// <param name="Why">why the answer is no; empty for a yes</param>
+/// <param name="Why">why the probe fails; empty if it succeeds</param>
 internal sealed record ProbeFinding(ProbeOptions Kind, string Why);
 
-/// <summary>Asks one task again and again, while it runs, what its service's labels want to know.</summary>
-/// <param name="found">is told when the answer has changed; from any thread</param>
+/// <summary>Runs the probes from the service's labels periodically, while a task is running.</summary>
+/// <param name="found">called from any thread when a probe's status changes</param>
 internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found) : IAsyncDisposable
 {
-    /// <summary>Of a task that starts, for what costs next to nothing.</summary>
+    /// <summary>The minimum interval of network probes, which are cheap, while a task is starting.</summary>
     private static readonly TimeSpan QuickPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CommandPause = TimeSpan.FromSeconds(1);
 
     /// <summary>Replaces <see cref="QuickPause"/> while requests may be held for the task.</summary>
     private static readonly TimeSpan ActivationPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Before another reason for the same answer is told, doubled each time: some have the time of day in it.
-    /// </summary>
+    /// <summary>The delay before a changed failure reason is reported. Doubles: some contain timestamps.</summary>
     private static readonly TimeSpan ReasonPause = TimeSpan.FromSeconds(30);
 
     private CancellationTokenSource _stop = new();
-    private Task _asking = Task.CompletedTask;
+    private Task _probing = Task.CompletedTask;
     private int _pid;
     private bool _hasFollowed;
 
-    /// <summary>Begins, goes on or ends as the container does.</summary>
+    /// <summary>Starts or stops probing to match the container's state.</summary>
     public async Task FollowAsync(TaskAndContainer view)
     {
         if (view.Seen is ContainerFinding.NotLooked
@@ -55,7 +54,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         _hasFollowed = true;
         var ct = _stop.Token;
         if (view.Task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel))
-            _asking = Task.Run(() => ProbeAsync(view.Task, running, hasStarted, ct), ct);
+            _probing = Task.Run(() => ProbeAsync(view.Task, running, hasStarted, ct), ct);
     }
 
     public async ValueTask DisposeAsync()
@@ -67,7 +66,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     private async Task EndAsync()
     {
         await _stop.CancelAsync();
-        await _asking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _probing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _pid = 0;
     }
 
@@ -103,7 +102,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     private async Task FollowRoleAsync(TaskProbe probe, Subject subject, CancellationToken ct)
     {
         await AwaitInitialDelayAsync(probe, subject, ct);
-        var course = new HealthCourse(probe.Times, DateTimeOffset.MinValue);
+        var course = new HealthTracker(probe.Times, DateTimeOffset.MinValue);
         while (true)
         {
             var answer = await subject.Ask(probe);
@@ -120,13 +119,13 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     private async Task<bool> AwaitStartupAsync(TaskProbe probe, Subject subject, CancellationToken ct)
     {
         await AwaitInitialDelayAsync(probe, subject, ct);
-        var (course, countedAt, unasked) = (new HealthCourse(probe.Times, subject.StartedAt), agent.Now, 0);
+        var (course, countedAt, notRun) = (new HealthTracker(probe.Times, subject.StartedAt), agent.Now, 0);
         while (true)
         {
             var answer = await subject.Ask(probe);
             if (answer.IsYes == true)
                 return true;
-            if (answer.IsYes is null && ++unasked == probe.Times.Retries)
+            if (answer.IsYes is null && ++notRun == probe.Times.Retries)
                 found(new ProbeFinding(ServiceOptions.Readiness, $"the startup probe could not be run: {answer.Why}"));
             if (answer.IsYes == false && agent.Now - countedAt >= probe.Times.Interval)
                 (course, countedAt) = (course.After(false, agent.Now), agent.Now);
@@ -150,35 +149,35 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     private async Task AskAsync(ProbeOptions kind, TaskProbe probe, Subject subject, CancellationToken ct)
     {
         await AwaitInitialDelayAsync(probe, subject, ct);
-        var course = new HealthCourse(probe.Times, subject.StartedAt) { RequiredSuccesses = probe.Successes };
-        var (said, saidAt, reasonPause, unasked) = ("", agent.Now, ReasonPause, 0);
+        var course = new HealthTracker(probe.Times, subject.StartedAt) { RequiredSuccesses = probe.Successes };
+        var (reported, reportedAt, reasonPause, notRun) = ("", agent.Now, ReasonPause, 0);
         for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
         {
             if (!isFirst)
                 await LongWait.DelayAsync(PauseOf(kind, probe, course, subject, agent.Now), agent.Clock, ct);
             var answer = await subject.Ask(probe);
-            if (answer.IsYes is not { } isYes)
+            if (answer.IsYes is not { } isSuccess)
             {
-                // It may wait for ever, and somebody has to know; what was ready, or is alive, stays so.
-                if (kind == ServiceOptions.Readiness && !course.HasSucceeded && ++unasked == probe.Times.Retries)
+                // Report why the task does not become ready. A task that is ready or live keeps its status.
+                if (kind == ServiceOptions.Readiness && !course.HasSucceeded && ++notRun == probe.Times.Retries)
                     found(new ProbeFinding(kind, $"the probe could not be run: {answer.Why}"));
                 continue;
             }
             var before = course.Health;
-            course = course.After(isYes, agent.Now);
-            var isNewReason = course.Health == ContainerHealth.Unhealthy && !isYes && answer.Why != said
-                && agent.Now >= saidAt + reasonPause;
+            course = course.After(isSuccess, agent.Now);
+            var isNewReason = course.Health == ContainerHealth.Unhealthy && !isSuccess && answer.Why != reported
+                && agent.Now >= reportedAt + reasonPause;
             if (course.Health == before && !isNewReason)
                 continue;
             reasonPause = isNewReason ? reasonPause * 2 : ReasonPause;
-            (said, saidAt) = (answer.Why, agent.Now);
+            (reported, reportedAt) = (answer.Why, agent.Now);
             found(new ProbeFinding(kind, answer.Why));
         }
     }
 
-    /// <summary>Whoever waits for a task that starts wants to know soon; later nothing is in a hurry.</summary>
+    /// <summary>Probes a starting task more often, so that its readiness is detected early.</summary>
     private static TimeSpan PauseOf(
-        ProbeOptions kind, TaskProbe probe, HealthCourse course, Subject subject, DateTimeOffset now)
+        ProbeOptions kind, TaskProbe probe, HealthTracker course, Subject subject, DateTimeOffset now)
     {
         var isAwaited = kind == ServiceOptions.Readiness ? !course.HasSucceeded : course.IsInStartPeriod(now);
         return isAwaited && course.Successes == 0
@@ -203,7 +202,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
             : IPAddress.Loopback;
 
     /// <summary>One run of a container.</summary>
-    private sealed record Subject(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeAnswer>> Ask)
+    private sealed record Subject(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeResult>> Ask)
     {
         /// <summary>For this time after the start, held requests may be waiting for the task.</summary>
         public TimeSpan Urgency { get; init; }

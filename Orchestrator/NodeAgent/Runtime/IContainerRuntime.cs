@@ -1,9 +1,8 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// What starts tasks on a host. Calls are idempotent by task id and member, so that a daemon that was killed at any
-/// moment can call again.
-/// It sees and touches only what carries the label of this cluster's tasks.
+/// Runs tasks on a host. Calls are idempotent by task ID and member, so a daemon can repeat them after a crash.
+/// The runtime only sees and changes containers labelled as this cluster's tasks.
 /// </summary>
 public interface IContainerRuntime : IAsyncDisposable
 {
@@ -13,47 +12,44 @@ public interface IContainerRuntime : IAsyncDisposable
     /// <summary>Null for a runtime without an engine.</summary>
     IEngineAttachments? Attachments => null;
 
-    /// <summary>Resources, version, plugins. Hostname, engine labels and daemon version are the caller's.</summary>
-    /// <exception cref="RuntimeException">Unavailable: the engine does not answer</exception>
+    /// <summary>Resources, version and plugins. The caller adds hostname, engine labels and daemon version.</summary>
+    /// <exception cref="RuntimeException">Unavailable: the engine does not respond</exception>
     Task<NodeDescription> DescribeAsync(CancellationToken ct);
 
     /// <summary>
-    /// Everything short of starting: image (as <see cref="RuntimeTask.Pull"/> says), volumes, container. Returns the
-    /// container id.
+    /// Pulls the image according to <see cref="RuntimeTask.Pull"/>, and creates the volumes and the container without
+    /// starting it. Returns the container ID.
     /// </summary>
-    /// <exception cref="RuntimeException">NotYet: a task that it shares something of does not run here</exception>
+    /// <exception cref="RuntimeException">NotYet: a task whose network or volumes it shares is not running</exception>
     Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct);
 
-    /// <summary>Starts it; does nothing when it runs already.</summary>
+    /// <summary>Does nothing if the container is already running.</summary>
     Task StartAsync(string containerId, CancellationToken ct);
 
-    /// <summary>Starts it again after it has exited. It keeps its id, its mounts and its log.</summary>
+    /// <summary>Restarts an exited container, keeping its ID, mounts and log.</summary>
     Task RestartAsync(string containerId, CancellationToken ct);
 
-    /// <summary>
-    /// Stop signal, then kill after the grace period; does nothing when it has ended. Completes when it has.
-    /// </summary>
+    /// <summary>Sends the stop signal, kills after the grace period, and awaits the exit. No-op if exited.</summary>
     Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct);
 
-    /// <summary>Kills it and removes every trace but named volumes; does nothing when it is gone.</summary>
+    /// <summary>Kills the container and removes everything except named volumes. No-op if already removed.</summary>
     Task RemoveAsync(string containerId, CancellationToken ct);
 
     /// <summary>
-    /// Runs a command in the container, as its user and with its environment. One that takes longer is killed, as far
-    /// as the runtime lets that be done.
+    /// Runs a command in the container, with the container's user and environment. On timeout, the command is killed
+    /// if the runtime supports that.
     /// </summary>
-    /// <param name="limit">from the moment at which the command runs</param>
-    /// <exception cref="RuntimeException">it could not be asked; that says nothing of the container</exception>
-    Task<CommandEnd> ExecuteAsync(
+    /// <param name="limit">the timeout, measured from the start of the command</param>
+    /// <exception cref="RuntimeException">the exec request failed; this does not imply a container failure</exception>
+    Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct);
 
     /// <summary>null when there is no such container.</summary>
     Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct);
 
     /// <summary>
-    /// Every container of this cluster's tasks, running or not. Of those that run, process id and times may be left
-    /// out:
-    /// <see cref="InspectAsync"/> tells them.
+    /// Lists all containers of this cluster's tasks, running or not. Running ones may lack the PID and timestamps;
+    /// use <see cref="InspectAsync"/> for those.
     /// </summary>
     Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct);
 
@@ -62,9 +58,8 @@ public interface IContainerRuntime : IAsyncDisposable
         [.. (await ListAsync(ct)).Where(container => container.TaskId == task)];
 
     /// <summary>
-    /// Names containers that changed, as hints to look: coalesced, perhaps more than did. Resumes by itself after a
-    /// drop
-    /// of the connection without losing a change; ends only by cancellation.
+    /// Streams hints about which containers to inspect. Hints are coalesced and may be spurious. Reconnects without
+    /// losing a change, and ends only on cancellation.
     /// </summary>
     IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct);
 
@@ -76,16 +71,15 @@ public interface IContainerRuntime : IAsyncDisposable
     Task<ContainerStats> StatsAsync(string containerId, CancellationToken ct);
 
     /// <summary>
-    /// Told at each change all networks that this node knows: those of its tasks, and attachable ones, which people's
-    /// containers find here also without a task. Others of the cluster go as soon as no task's container is on them;
-    /// with none at all (the node leaves) every one.
+    /// Called on every change with all networks known to this node: its tasks' networks, and attachable networks,
+    /// which standalone containers can join even without a task here. Other cluster networks are removed once no task
+    /// container uses them. An empty list (the node is leaving) removes all of them.
     /// </summary>
     /// <param name="networks">their attachments do not matter</param>
-    /// <exception cref="RuntimeException">Unavailable: tell it again later</exception>
+    /// <exception cref="RuntimeException">Unavailable: retry later</exception>
     Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct);
 
-    /// <summary>Which network of the cluster an engine's network stands for; null when it is none of them.</summary>
-    /// <param name="engineId">the engine's id of it</param>
+    /// <summary>Maps an engine network ID to the cluster network; null if it is not a cluster network.</summary>
     Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct);
 }
 
@@ -111,28 +105,28 @@ public sealed record RuntimeTask(
     public ImmutableArray<PortConfig> HostPorts { get; init; } = [];
 
     /// <summary>
-    /// Ports of a task with networks: it listens on the target at its own addresses, and who publishes them is not the
-    /// runtime's business.
+    /// Ports of a task with networks. The task listens on the target port at its own addresses; the runtime does not
+    /// publish them.
     /// </summary>
     public ImmutableArray<PortConfig> OwnPorts { get; init; } = [];
 
-    /// <summary>Paths of devices of the host that are this task's own.</summary>
+    /// <summary>Paths of the host devices assigned to this task.</summary>
     public ImmutableArray<string> Devices { get; init; } = [];
 
     public DriverConfig? LogDriver { get; init; }
 
     public ImmutableArray<SharedSource> Shared { get; init; } = [];
 
-    /// <summary>The first one leads outside, when any does. Empty: <see cref="NodeNetwork"/> says.</summary>
+    /// <summary>The first provides external access, if any does. Empty: <see cref="NodeNetwork"/> applies.</summary>
     public ImmutableArray<RuntimeNetwork> Networks { get; init; } = [];
 
-    /// <summary>One of <see cref="NodeNetworks"/>; empty: what the runtime gives by itself.</summary>
+    /// <summary>One of <see cref="NodeNetworks"/>; empty for the runtime's default.</summary>
     public string NodeNetwork { get; init; } = "";
 
     /// <summary>The host's file that is to be its <c>/etc/resolv.conf</c>; empty: the runtime's own.</summary>
     public string ResolverFile { get; init; } = "";
 
-    /// <summary>What follows the host name in its full name; empty for nothing.</summary>
+    /// <summary>The domain part of the fully qualified host name; empty for none.</summary>
     public string Domain { get; init; } = "";
 
     /// <summary>Its secrets and configs; null when it has none.</summary>
@@ -160,29 +154,29 @@ public sealed record RuntimeTask(
     /// <inheritdoc cref="Assignment.RequiredVolumes"/>
     public ImmutableArray<VolumeReference> RequiredVolumes { get; init; } = [];
 
-    /// <summary>Told what the task's users should know of its preparation though it succeeds.</summary>
+    /// <summary>Receives user-visible notices about non-fatal problems during preparation.</summary>
     public Action<string> Notify { get; init; } = _ => { };
 }
 
 /// <summary>A network that a container joins.</summary>
-/// <param name="Name">as people know it; an engine may have another network of that name already</param>
+/// <param name="Name">the user-facing name; the engine may already have another network with this name</param>
 /// <param name="Attachment">
-/// what the driver <c>swarmnet</c> is told when the container joins; empty for a network of another driver
+/// passed to the <c>swarmnet</c> driver when the container joins; empty for other drivers
 /// </param>
 public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment)
 {
     public ImmutableArray<string> Aliases { get; init; } = [];
 
-    /// <summary>Of the engine, for a network that it carries itself; empty for an overlay network.</summary>
+    /// <summary>The engine's driver for an engine-managed network; empty for an overlay network.</summary>
     public string ForeignDriver { get; init; } = "";
 
-    /// <summary>The engine's network that holds the settings of such a network.</summary>
+    /// <summary>The engine network that holds the configuration of an engine-managed network.</summary>
     public string ConfigFrom { get; init; } = "";
 
-    /// <summary>Options of such a network itself.</summary>
+    /// <summary>Options of an engine-managed network.</summary>
     public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
 
-    /// <summary>What the service tells the driver of its tasks' ends.</summary>
+    /// <summary>The service's driver options for its tasks' endpoints.</summary>
     public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
 }
 
@@ -206,7 +200,7 @@ public enum ContainerHealth
     Unhealthy,
 }
 
-/// <summary>What is the case with one container.</summary>
+/// <summary>The observed state of one container.</summary>
 public sealed record ContainerObservation(string ContainerId, TaskId TaskId, ContainerState State)
 {
     /// <summary>Its name in the pod; empty for the task's main container.</summary>
@@ -217,7 +211,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>null while it runs, and when it cannot be known.</summary>
     public int? ExitCode { get; init; }
 
-    /// <summary>Some process of it was killed for lack of memory: not always why it ended.</summary>
+    /// <summary>A process in the container was OOM-killed. This is not always the cause of the exit.</summary>
     public bool OutOfMemory { get; init; }
 
     public ContainerHealth Health { get; init; }
@@ -225,7 +219,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The last line that a failed health check wrote. It may contain secrets.</summary>
     public string HealthOutput { get; init; } = "";
 
-    /// <summary>The runtime's own words when it could not run it.</summary>
+    /// <summary>The runtime's error message if it could not run the container.</summary>
     public string Error { get; init; } = "";
 
     /// <summary>The host or engine event that has ended it, whatever its exit code; otherwise null.</summary>
@@ -241,8 +235,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>Host-mode ports with the numbers that are bound.</summary>
     public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
-    /// <summary>TCP ports that its image says it listens on; a program that is no server may have such an image too.
-    /// </summary>
+    /// <summary>TCP ports exposed by the image. The container does not necessarily listen on them.</summary>
     public ImmutableArray<uint> Exposed { get; init; } = [];
 
     /// <summary>TCP ports on which it accepts connections from others; set by the agent's port scan only.</summary>
@@ -251,8 +244,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The peers of the requests through proxies. Only the result of a drain has them.</summary>
     public ImmutableArray<string> Requests { get; init; } = [];
 
-    /// <summary>What its users should know of its preparation; empty for nothing, and when it is only looked at.
-    /// </summary>
+    /// <summary>A user-visible notice from preparation; empty if there is none, and after a plain inspection.</summary>
     public string Notice { get; init; } = "";
 
     /// <summary>The targets of its anonymous volumes.</summary>
@@ -262,25 +254,25 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     public bool Tty { get; init; }
 }
 
-/// <summary>Look at this container; a null <see cref="ContainerId"/> means: look at all of them.</summary>
+/// <summary>A hint to inspect a container; a null <see cref="ContainerId"/> means all containers.</summary>
 public readonly record struct RuntimeEvent(string? ContainerId);
 
-/// <param name="ExitCode">null: it did not end in time</param>
-/// <param name="LastWords">the last line that it wrote</param>
-public sealed record CommandEnd(int? ExitCode, string LastWords);
+/// <param name="ExitCode">null if the command timed out</param>
+/// <param name="LastWords">the last line of output</param>
+public sealed record ExecResult(int? ExitCode, string LastWords);
 
 public enum RuntimeFailure
 {
-    /// <summary>The runtime does not answer: try again later, the task is not to blame.</summary>
+    /// <summary>The runtime does not respond. Retry later; the task is not at fault.</summary>
     Unavailable,
 
-    /// <summary>It will never work like this here: no such image, bad mount, port taken, bad settings.</summary>
+    /// <summary>A permanent failure on this node: missing image, invalid mount or settings, port in use.</summary>
     Rejected,
 
     /// <summary>The container is gone.</summary>
     NotFound,
 
-    /// <summary>What the task needs is not there yet: try again soon, the runtime is well.</summary>
+    /// <summary>A dependency of the task is not ready. Retry soon; the runtime is healthy.</summary>
     NotYet,
 }
 

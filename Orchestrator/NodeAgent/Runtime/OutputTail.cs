@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>The end of what a command writes, to tell why it failed. Any thread may add to it.</summary>
+/// <summary>Keeps the end of a command's output for error messages. Thread-safe.</summary>
 internal sealed class OutputTail
 {
     /// <summary>In bytes.</summary>
@@ -11,7 +11,7 @@ internal sealed class OutputTail
     private readonly Lock _gate = new();
     private byte[] _kept = [];
 
-    /// <summary>The last line that says anything.</summary>
+    /// <summary>The last non-blank line.</summary>
     public string Text
     {
         get
@@ -30,7 +30,6 @@ internal sealed class OutputTail
         }
     }
 
-    /// <summary>Until its end.</summary>
     public async Task AddAllAsync(Stream output, CancellationToken ct)
     {
         var buffer = new byte[4096];

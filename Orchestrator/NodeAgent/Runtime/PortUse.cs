@@ -3,10 +3,10 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Whether a port of this host can be had.</summary>
+/// <summary>Checks whether a host port is available.</summary>
 internal static class PortUse
 {
-    /// <summary>Both cannot be there at once if their numbers are the same.</summary>
+    /// <summary>Whether two bindings would conflict if they used the same port number.</summary>
     internal static bool Overlap(PortConfig one, PortConfig other) => one.Protocol == other.Protocol
         && (one.HostIp.Length == 0 || other.HostIp.Length == 0 || one.HostIp == other.HostIp);
 
@@ -28,7 +28,7 @@ internal static class PortUse
         }
     }
 
-    /// <summary>A socket of both kinds of addresses.</summary>
+    /// <summary>Opens a dual-stack socket.</summary>
     internal static Socket Open(PortProtocol protocol) => protocol == PortProtocol.Udp
         ? new Socket(AddressFamily.InterNetworkV6, SocketType.Dgram, ProtocolType.Udp) { DualMode = true }
         : new Socket(AddressFamily.InterNetworkV6, SocketType.Stream, ProtocolType.Tcp) { DualMode = true };

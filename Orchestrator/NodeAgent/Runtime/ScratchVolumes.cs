@@ -43,7 +43,7 @@ public sealed class ScratchVolumes(string agentDirectory)
                     if (engineMounts is not null)
                     {
                         Check(LibC.unshare(LibC.CLONE_FS), "enter the engine's mount namespace");
-                        TaskSpace.Enter(engineMounts, LibC.CLONE_NEWNS);
+                        TaskNamespaces.Enter(engineMounts, LibC.CLONE_NEWNS);
                     }
                     Create(mount);
                     if (pinsSubpaths && mount.Subpath.Length > 0)

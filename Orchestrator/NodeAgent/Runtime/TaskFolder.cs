@@ -59,7 +59,7 @@ public sealed record TaskFolder(
         Directory.Delete(path, recursive: true);
     }
 
-    /// <summary>For a task that is a process: its user reads the files where they are, and nobody else does.</summary>
+    /// <summary>For a process task: makes its user the owner and only reader of the files.</summary>
     internal void GiveTo(uint user, uint group)
     {
         foreach (var folder in Directory.EnumerateDirectories(Path, "*", SearchOption.AllDirectories).Prepend(Path))
@@ -68,8 +68,8 @@ public sealed record TaskFolder(
             Give(file, user, group, (File.GetUnixFileMode(file) & FolderMode) | UnixFileMode.UserRead);
     }
 
-    /// <summary>A daemon that is not root keeps what it makes.</summary>
-    /// <exception cref="IOException">the host refuses it</exception>
+    /// <summary>Sets owner and mode. A non-root daemon sets only the mode.</summary>
+    /// <exception cref="IOException">the change failed</exception>
     public static void Give(string path, uint user, uint group, UnixFileMode mode)
     {
         if (LibC.geteuid() == 0 && LibC.lchown(path, user, group) != 0)
@@ -78,7 +78,7 @@ public sealed record TaskFolder(
         File.SetUnixFileMode(path, mode);
     }
 
-    /// <summary>Below the folder it has the path that the service names, so that a process finds it by that.</summary>
+    /// <summary>The file's path below the folder mirrors its target, so that a process task can find it.</summary>
     private static HostedFile Hosted(FileReference reference, string folder, string start)
     {
         var target = System.IO.Path.GetFullPath(reference.Target, start);

@@ -9,21 +9,20 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Secrets;
 
 /// <summary>
-/// Secrets and configs on this host: what managers have sent, and the files that tasks read. All of it is in memory
-/// only. The files outlive the daemon; what was sent does not, and is asked for again. Any thread may call it.
+/// Holds the secrets and configs received from managers, and the files that tasks read. Both are in memory only.
+/// The files survive a daemon restart; the received content does not, and is requested again. Thread-safe.
 /// </summary>
 /// <param name="root">
-/// a folder in memory, there while it holds something; empty: this host has no place for it, and gives tasks no secrets
-/// and configs
+/// a tmpfs folder that exists only while it has content; empty if this host cannot provide secrets and configs
 /// </param>
 internal sealed class TaskFileStore(string root)
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    /// <summary>Processes of other users reach their own folders through the root.</summary>
-    private const UnixFileMode Passage = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    /// <summary>Lets other users traverse the root to reach their own folders.</summary>
+    private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
-    /// <summary>What a folder is called while it is written.</summary>
+    /// <summary>The suffix of a folder that is still being written.</summary>
     private const string Unfinished = ".new";
 
     private const string AccountSuffix = ".account";
@@ -65,7 +64,7 @@ internal sealed class TaskFileStore(string root)
         lock (_gate)
             try
             {
-                MakeRoot();
+                CreateRoot();
                 ProvidedOf(value.TaskId).Add(value.Id, value.Data);
                 _failures.TryRemove(key, out _);
             }
@@ -116,7 +115,7 @@ internal sealed class TaskFileStore(string root)
             var folder = new ServiceAccountFolder(AccountFolderOf(task.TaskId), string.Join(',', _tokens.Hosts));
             try
             {
-                MakeRoot();
+                CreateRoot();
                 folder.Create(Namespaces.FromStored(task.Namespace), isMounted);
                 folder.Write(token, _tokens);
                 return folder;
@@ -136,12 +135,12 @@ internal sealed class TaskFileStore(string root)
             throw Lost("the task's service account token was lost because the host restarted after it was prepared");
     }
 
-    /// <summary>Has the task's files ready; does nothing when they are.</summary>
+    /// <summary>Writes the task's files unless they already exist.</summary>
     /// <param name="container">the result of <see cref="ContainerSetup.Apply"/></param>
     /// <param name="member">its name in the pod; empty for the main container</param>
-    /// <returns>null: it names neither secrets nor configs</returns>
+    /// <returns>null if the container references no secrets or configs</returns>
     /// <exception cref="RuntimeException">
-    /// NotYet: a manager has to send them first; Rejected: they cannot be made here
+    /// NotYet: a manager has not sent them yet; Rejected: the files cannot be created on this host
     /// </exception>
     public TaskFolder? Prepare(ContainerSpec container, TemplateContext task, string member = "")
     {
@@ -170,7 +169,7 @@ internal sealed class TaskFileStore(string root)
         lock (_gate)
             try
             {
-                MakeRoot();
+                CreateRoot();
                 if (!folder.Exists)
                     folder.Write(Contents("secret", folder.Secrets).Select(file => file.Content.Data));
                 return folder.Mounts();
@@ -211,7 +210,7 @@ internal sealed class TaskFileStore(string root)
                 IsSecret: kind == "secret" || file.Content.IsTemplate));
     }
 
-    /// <summary>What must not be shown of the output of a container with variables from secrets or configs.</summary>
+    /// <summary>Values to redact from the output of a container with variables from secrets or configs.</summary>
     /// <inheritdoc cref="VariablesOf"/>
     public IEnumerable<string> SecretsOf(ContainerSpec container, TemplateContext task) =>
         VariablesOf(container, task).Where(variable => variable.IsSecret).Select(variable => variable.Data)
@@ -230,10 +229,10 @@ internal sealed class TaskFileStore(string root)
     }
 
     /// <summary>
-    /// For a task that is about to start. An engine would make empty folders of files that are not there, and the task
-    /// run without its secrets.
+    /// Verifies a task's files before its start. Docker would mount empty directories in place of missing files, and
+    /// the task would run without its secrets.
     /// </summary>
-    /// <exception cref="RuntimeException">Rejected: the host has restarted since they were made</exception>
+    /// <exception cref="RuntimeException">Rejected: the host has restarted since they were written</exception>
     public void Require(TaskId task, ContainerSpec container, string member = "")
     {
         var hasFiles = !container.Secrets.Concat(container.Configs).All(file => file.IsVariable() || file.IsUpload());
@@ -244,14 +243,13 @@ internal sealed class TaskFileStore(string root)
             throw Lost("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
-    /// <summary>The task has ended.</summary>
     public void Remove(TaskId task)
     {
         if (IsAvailable)
             Remove(owner => owner == task);
     }
 
-    /// <summary>Removes what is left of others: a daemon that was killed had no time to.</summary>
+    /// <summary>Removes the files of all other tasks, which a killed daemon may have left behind.</summary>
     public void KeepOnly(IEnumerable<TaskId> tasks)
     {
         var kept = tasks.ToHashSet();
@@ -274,14 +272,14 @@ internal sealed class TaskFileStore(string root)
         }
     }
 
-    /// <summary>All or nothing: under its own name there is only a whole folder.</summary>
+    /// <summary>Atomic: the folder gets its final name only when it is complete.</summary>
     private void Write(TaskFolder folder, ImmutableArray<(FileReference Reference, ReadOnlyMemory<byte> Data)> files)
     {
         var unfinished = folder with { Path = folder.Path + Unfinished };
         lock (_gate)
             try
             {
-                MakeRoot();
+                CreateRoot();
                 TaskFolder.Delete(unfinished.Path);
                 Directory.CreateDirectory(unfinished.Path, OwnerOnly);
                 foreach (var (file, (reference, data)) in unfinished.Files.Zip(files))
@@ -295,13 +293,13 @@ internal sealed class TaskFileStore(string root)
             }
     }
 
-    /// <summary>Where others may write too, one of them may have made something of that name.</summary>
-    private void MakeRoot()
+    /// <summary>If the parent is world-writable, another user may have created this path first.</summary>
+    private void CreateRoot()
     {
         Directory.CreateDirectory(root);
         if (new DirectoryInfo(root).LinkTarget is not null)
             throw new IOException($"{root} is a symbolic link: remove it");
-        TaskFolder.Give(root, 0, 0, Passage);
+        TaskFolder.Give(root, 0, 0, Traversable);
     }
 
     private string FolderOf(TaskId task, string member = "") =>
@@ -371,7 +369,7 @@ internal sealed class TaskFileStore(string root)
         TaskFolder.Give(path, Number(reference.User), Number(reference.Group), (UnixFileMode)(reference.Mode & 0xFFF));
     }
 
-    /// <summary>The API has checked it.</summary>
+    /// <summary>The API has already validated the text.</summary>
     internal static uint Number(string text) => text.Length == 0 ? 0 : uint.Parse(text);
 
     private static string? ValueOf(ImmutableArray<string> env, string name) => env

@@ -11,40 +11,40 @@ using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Sessions;
 
-/// <summary>One session with one manager, from the greeting to the end.</summary>
+/// <summary>One session with one manager.</summary>
 internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan ping)
 {
     /// <summary>From the connection to the manager's first frame.</summary>
-    private static readonly TimeSpan GreetingLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Signal _somethingToSay = new(agent.Clock);
+    private readonly Signal _sendSignal = new(agent.Clock);
     private readonly TaskCompletionSource<ulong> _term = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Number of the last set of assignments that was taken; 0 for none.</summary>
+    /// <summary>The version of the last applied assignment set; 0 for none.</summary>
     private ulong _version;
 
-    /// <summary>Number of the last set of networks that was taken; 0: the manager has not sent any.</summary>
+    /// <summary>The version of the last applied network set; 0 for none.</summary>
     private ulong _networks;
 
     /// <summary>Set by the connected leader: the roster's settings may be those of an earlier one.</summary>
     private volatile bool _acceptsUsage;
 
-    /// <summary>In which the manager leads; completes when it has greeted, and never when it does not say it.</summary>
+    /// <summary>The leader's Raft term, from its first frame. Never completes if that frame has no term.</summary>
     public Task<ulong> Term => _term.Task;
 
     /// <summary>There is a status or a description to send.</summary>
-    public void Wake() => _somethingToSay.Set();
+    public void Wake() => _sendSignal.Set();
 
-    /// <summary>Until the managers remove this node; every other end is an exception.</summary>
-    /// <param name="end">is told when nothing is said any more</param>
+    /// <summary>Returns when the managers remove this node. Any other end of the session throws.</summary>
+    /// <param name="end">notified when the send loop has ended</param>
     /// <exception cref="SessionException">the manager refused, ended the session or lost a frame</exception>
     public async Task RunAsync(ManagerConnection connection, CallEnd end, CancellationToken ct)
     {
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var limit = new CancellationTokenSource(GreetingLimit, agent.Clock);
-        using var greeting = CancellationTokenSource.CreateLinkedTokenSource(session.Token, limit.Token);
-        using var listening = new CancellationTokenSource();
-        var speaking = Task.CompletedTask;
+        using var limit = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
+        using var handshake = CancellationTokenSource.CreateLinkedTokenSource(session.Token, limit.Token);
+        using var receiving = new CancellationTokenSource();
+        var sending = Task.CompletedTask;
         context.Outbox.Restart();
         context.Lease.Restart();
         context.Volumes.Take(new VolumeRemovalSet()); // each session sends the pending removals again
@@ -52,22 +52,22 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         {
             using var response = await connection.OpenAsync(
                 ClusterPaths.Session,
-                (stream, unread) => speaking = end.AfterAsync(PushContent.EndFirstAsync(
-                    ended => SpeakAsync(stream, ended), listening, unread, session.Token)),
+                (stream, unread) => sending = end.AfterAsync(PushContent.EndFirstAsync(
+                    ended => SendLoopAsync(stream, ended), receiving, unread, session.Token)),
                 EndAsync,
-                greeting.Token);
-            await using var stream = await response.Content.ReadAsStreamAsync(greeting.Token);
-            await GreetAsync(stream, greeting.Token);
+                handshake.Token);
+            await using var stream = await response.Content.ReadAsStreamAsync(handshake.Token);
+            await HandshakeAsync(stream, handshake.Token);
             limit.CancelAfter(Timeout.InfiniteTimeSpan);
-            await ListenAsync(stream, connection, listening.Token);
+            await ReceiveLoopAsync(stream, connection, receiving.Token);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            throw new SessionException($"the manager did not respond within {GreetingLimit.TotalSeconds:0} s");
+            throw new SessionException($"the manager did not respond within {HandshakeTimeout.TotalSeconds:0} s");
         }
-        catch (OperationCanceledException) when (listening.IsCancellationRequested && !ct.IsCancellationRequested)
+        catch (OperationCanceledException) when (receiving.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            await speaking; // why it ended is its error
+            await sending; // rethrows the send loop's error
             throw;
         }
         finally
@@ -76,15 +76,15 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
             await logs.CloseAsync();
         }
 
-        // What speaks takes from the outbox, which belongs to the next session afterwards.
+        // Wait for the send loop, because the next session takes over the outbox.
         async Task EndAsync()
         {
             await session.CancelAsync();
-            await speaking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private async Task GreetAsync(Stream stream, CancellationToken ct)
+    private async Task HandshakeAsync(Stream stream, CancellationToken ct)
     {
         if (await ReadAsync(stream, ct) is not SessionSettings settings)
             throw new SessionException("the manager's first frame does not contain the session settings");
@@ -98,7 +98,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
             _term.TrySetResult(settings.Term);
     }
 
-    private async Task ListenAsync(Stream stream, ManagerConnection connection, CancellationToken ct)
+    private async Task ReceiveLoopAsync(Stream stream, ManagerConnection connection, CancellationToken ct)
     {
         while (true)
         {
@@ -160,7 +160,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         context.SettingsChanged();
         if (settings.HeartbeatPeriod < ping)
             throw new SessionException($"the heartbeat period changed to {settings.HeartbeatPeriod}");
-        _somethingToSay.Set();
+        _sendSignal.Set();
     }
 
     private void Take(NetworkSet set)
@@ -172,7 +172,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         agent.Network.Take(set);
         context.Networks.Take(set);
         Volatile.Write(ref _networks, set.ResultsIn);
-        _somethingToSay.Set();
+        _sendSignal.Set();
     }
 
     private void Take(AssignmentSet set)
@@ -184,72 +184,72 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         }
         context.Worker.Apply(context.Fence.Hold(set));
         context.Fence.Look();
-        // Only now does the manager surely count this node as ready.
+        // Only after a complete set is the manager certain to consider this node ready.
         if (set.Complete)
-            context.Lease.AskAgain();
-        _somethingToSay.Set();
+            context.Lease.RenewNow();
+        _sendSignal.Set();
         _version = set.ResultsIn;
     }
 
-    private async Task SpeakAsync(Stream stream, CancellationToken ct)
+    private async Task SendLoopAsync(Stream stream, CancellationToken ct)
     {
-        var said = context.Monitor.Current;
+        var reported = context.Monitor.Current;
         var inForce = 0UL;
         var usage = context.Usage.Latest;
         var hello = new AgentHello
         {
-            Description = said, Files = agent.Files.Sent, SupportsStreams = true, Tls = agent.Identity.Current.Tls,
+            Description = reported, Files = agent.Files.Sent, SupportsStreams = true, Tls = agent.Identity.Current.Tls,
         };
-        await SayAsync(stream, hello, ct);
-        // Not by the time of day: a clock that is set back would keep this node silent until it is down.
+        await SendAsync(stream, hello, ct);
+        // Use the monotonic clock: setting the wall clock back would delay heartbeats until the node is marked down.
         var beat = agent.Clock.GetTimestamp();
         while (true)
         {
-            if (!ReferenceEquals(said, context.Monitor.Current))
+            if (!ReferenceEquals(reported, context.Monitor.Current))
             {
-                said = context.Monitor.Current;
-                await SayAsync(stream, new AgentDescription { Description = said }, ct);
+                reported = context.Monitor.Current;
+                await SendAsync(stream, new AgentDescription { Description = reported }, ct);
             }
-            // Before the first set it is a number of an earlier session.
+            // Until the first network set arrives, InForce refers to an earlier session.
             if (Volatile.Read(ref _networks) > 0 && agent.Network.InForce is var reached && reached > inForce)
             {
                 inForce = reached;
-                await SayAsync(stream, new NetworkReceipt { Number = reached }, ct);
+                await SendAsync(stream, new NetworkReceipt { Number = reached }, ct);
             }
             // Once the session is over, the outbox belongs to the next one.
             ct.ThrowIfCancellationRequested();
             if (context.Outbox.Take() is { } statuses)
-                await SayAsync(stream, statuses, ct);
+                await SendAsync(stream, statuses, ct);
             if (context.Lease.DueIn() <= TimeSpan.Zero)
             {
-                var question = context.Outbox.Ask();
-                context.Lease.Asked(question.Number);
-                await SayAsync(stream, question, ct);
+                var renewal = context.Outbox.Ask();
+                context.Lease.Asked(renewal.Number);
+                await SendAsync(stream, renewal, ct);
             }
             if (_acceptsUsage && agent.Network.TakeDemand() is { IsEmpty: false } services)
-                await SayAsync(stream, new ActivationRequest { Services = services }, ct);
+                await SendAsync(stream, new ActivationRequest { Services = services }, ct);
             if (_acceptsUsage && context.Usage.Latest is { } sampled && !ReferenceEquals(sampled, usage))
             {
                 usage = sampled;
-                await SayAsync(stream, sampled, ct);
+                await SendAsync(stream, sampled, ct);
             }
             var due = context.Roster.Settings.HeartbeatPeriod - agent.Clock.GetElapsedTime(beat);
             if (due <= TimeSpan.Zero)
             {
                 beat = agent.Clock.GetTimestamp();
-                await SayAsync(stream, new AgentHeartbeat(), ct);
+                await SendAsync(stream, new AgentHeartbeat(), ct);
                 continue;
             }
             TimeSpan[] waits = [due, context.Outbox.DueIn() ?? due, context.Lease.DueIn() ?? due];
-            await _somethingToSay.WaitAsync(waits.Min(), ct);
+            await _sendSignal.WaitAsync(waits.Min(), ct);
         }
     }
 
-    private static async Task SayAsync(Stream stream, AgentMessage message, CancellationToken ct) =>
+    private static async Task SendAsync(Stream stream, AgentMessage message, CancellationToken ct) =>
         await FrameStream.WriteFrameAsync(stream, message, ct);
 }
 
-/// <summary>What a session brings together.</summary>
+/// <summary>The agent components that a session uses.</summary>
 internal sealed record AgentSessionContext(
     Worker Worker, StatusOutbox Outbox, EngineMonitor Monitor, ManagerRoster Roster)
 {
@@ -267,6 +267,6 @@ internal sealed record AgentSessionContext(
 
     public required UsageSampler Usage { get; init; }
 
-    /// <summary><see cref="ManagerRoster.Settings"/> is new.</summary>
+    /// <summary>Called when <see cref="ManagerRoster.Settings"/> has changed.</summary>
     public required Action SettingsChanged { get; init; }
 }

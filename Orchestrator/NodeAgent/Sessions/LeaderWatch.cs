@@ -8,33 +8,32 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// Hears from another manager when this node's session is not with the leader any more. A leader that is lost without
-/// a word would be missed only when its pings stay away; the others have a new one long before. A leader that is slow
-/// and still leads keeps the session: only a later term counts.
+/// Learns of a leader change from another manager. Without this, a crashed leader is noticed only by ping timeout,
+/// long after the election. A slow leader keeps the session: only a higher term counts as a change.
 /// </summary>
 internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster roster, ClusterConnector connector)
 {
-    private const int MaxAnswerBytes = 4 * 1024;
+    private const int MaxResponseBytes = 4 * 1024;
 
-    /// <summary>Between managers that cannot be asked. Nothing is lost meanwhile but time.</summary>
+    /// <summary>The backoff between unreachable managers. It only delays detection.</summary>
     private static readonly Backoff Pause = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5));
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Sessions.LeaderWatch");
 
-    /// <summary>Completes when another manager leads than the one that the session is with.</summary>
-    /// <param name="manager">of the session, <c>ip:port</c></param>
-    /// <param name="term">in which it leads</param>
-    /// <returns><c>ip:port</c> of the manager that leads now</returns>
+    /// <summary>Completes when a different manager has become leader.</summary>
+    /// <param name="manager">the session's manager, as <c>ip:port</c></param>
+    /// <param name="term">that manager's term</param>
+    /// <returns><c>ip:port</c> of the new leader</returns>
     public async Task<string> NextAsync(string manager, ulong term, CancellationToken ct)
     {
-        // Not all nodes at the same one.
+        // Spread the nodes across the managers.
         var first = (int)(agent.Chance.Next() * ushort.MaxValue);
         for (var tries = 1; ; tries++)
         {
             var others = roster.Known.Remove(manager);
             if (others.Length > 0)
             {
-                var notice = await TryAskAsync(others[(first + tries) % others.Length], term, ct);
+                var notice = await TryQueryAsync(others[(first + tries) % others.Length], term, ct);
                 if (notice?.Term > term && LeaderHint.AddressIn(notice.Address) is { Length: > 0 } leader
                     && leader != manager)
                     return leader;
@@ -43,11 +42,11 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
         }
     }
 
-    private async Task<LeaderNotice?> TryAskAsync(string other, ulong term, CancellationToken ct)
+    private async Task<LeaderNotice?> TryQueryAsync(string other, ulong term, CancellationToken ct)
     {
         try
         {
-            return await AskAsync(other, term, ct);
+            return await QueryAsync(other, term, ct);
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException)
         {
@@ -56,10 +55,10 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
         }
     }
 
-    private async Task<LeaderNotice> AskAsync(string other, ulong term, CancellationToken ct)
+    private async Task<LeaderNotice> QueryAsync(string other, ulong term, CancellationToken ct)
     {
         using var client = connector.CreateStreamingClient(other, roster.Settings.HeartbeatPeriod / 2);
-        client.MaxResponseContentBufferSize = MaxAnswerBytes;
+        client.MaxResponseContentBufferSize = MaxResponseBytes;
         var path = string.Create(
             CultureInfo.InvariantCulture, $"{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}={term}");
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(path, UriKind.Relative))

@@ -10,8 +10,7 @@ internal sealed class ManagerConnection : IDisposable
     private readonly HttpClient _client;
 
     /// <param name="address"><c>ip:port</c></param>
-    /// <param name="ping">a manager that is silent this long is asked for a sign of life, and has as long to give
-    /// it</param>
+    /// <param name="ping">the idle time before a keep-alive ping, and the timeout for its response</param>
     /// <param name="connectLimit">for the connection and the handshake</param>
     public ManagerConnection(string address, ClusterConnector connector, TimeSpan ping, TimeSpan connectLimit) =>
         (Address, _client) = (address, connector.CreateStreamingClient(address, ping, connectLimit));
@@ -19,9 +18,9 @@ internal sealed class ManagerConnection : IDisposable
     /// <summary><c>ip:port</c></summary>
     public string Address { get; }
 
-    /// <summary>Opens a stream both ways; the response is the caller's to dispose.</summary>
+    /// <summary>Opens a bidirectional stream. The caller disposes the response.</summary>
     /// <param name="write">writes the request's body while the response is read</param>
-    /// <param name="end">ends the body; a refusal is left after that only, see <see cref="PushContent"/></param>
+    /// <param name="end">ends the body before a rejected response is disposed; see <see cref="PushContent"/></param>
     /// <exception cref="SessionException">the manager refused</exception>
     public async Task<HttpResponseMessage> OpenAsync(
         string path, Func<Stream, CancellationToken, Task> write, Func<Task> end, CancellationToken ct)
@@ -57,8 +56,8 @@ internal sealed class ManagerConnection : IDisposable
     }
 }
 
-/// <summary>A session cannot go on, for the stated reason.</summary>
-/// <param name="isRemoved">this node is not of the cluster any more</param>
+/// <summary>The session cannot continue.</summary>
+/// <param name="isRemoved">this node was removed from the cluster</param>
 internal sealed class SessionException(string message, bool isRemoved = false) : Exception(message)
 {
     public bool IsRemoved { get; } = isRemoved;
@@ -66,8 +65,6 @@ internal sealed class SessionException(string message, bool isRemoved = false) :
     /// <summary>Another host is connected with this node's identity.</summary>
     public bool IsClone { get; init; }
 
-    /// <summary>
-    /// Not null when the manager is there and does not lead: <c>ip:port</c> of who does, empty when it does not know.
-    /// </summary>
+    /// <summary>Set if the manager is not the leader: the leader's <c>ip:port</c>, or empty if unknown.</summary>
     public string? Leader { get; init; }
 }

@@ -5,25 +5,24 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// When a manager that leads has answered last: it counts from the moment of the question, since the answer may have
-/// been under way for long. The moment outlives the daemon, not the host: it needs a file, and no flush.
+/// The node's lease from the leader. It counts from when the renewal was sent, since the response may be delayed.
+/// It must survive a daemon restart but not a reboot, so it is written to a file without fsync.
 /// </summary>
-/// <param name="path">of that file</param>
 internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, ILogger log)
 {
     public const string FileName = "lease";
 
-    /// <summary>Three of them may stay unanswered.</summary>
-    private static readonly TimeSpan Pause = Exclusiveness.Lease / 4;
+    /// <summary>Three renewals may fail before the lease expires.</summary>
+    private static readonly TimeSpan Interval = Exclusiveness.Lease / 4;
 
     private readonly Lock _lock = new();
-    private readonly Queue<(ulong Number, HostUptime At)> _asked = new();
-    private HostUptime? _answered = Load(path);
-    private HostUptime? _lastQuestion;
+    private readonly Queue<(ulong Number, HostUptime At)> _pending = new();
+    private HostUptime? _renewedAt = Load(path);
+    private HostUptime? _lastRequest;
     private bool _isNeeded;
 
-    /// <summary>An exclusive task is here: managers are to be asked.</summary>
-    /// <returns>whether that is new</returns>
+    /// <summary>Sets whether renewals are needed, which is while the node has an exclusive task.</summary>
+    /// <returns>whether they have just become needed</returns>
     public bool Need(bool isNeeded)
     {
         lock (_lock)
@@ -34,66 +33,66 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
         }
     }
 
-    /// <summary>No leading manager has answered for so long that the tasks may be replaced soon.</summary>
+    /// <summary>The lease has expired, so the managers may soon replace the exclusive tasks.</summary>
     public bool IsOver
     {
         get
         {
             lock (_lock)
-                return _answered is not { } answered || !(clock().Since(answered) < Exclusiveness.Lease);
+                return _renewedAt is not { } renewedAt || !(clock().Since(renewedAt) < Exclusiveness.Lease);
         }
     }
 
-    /// <summary>After this the next question is due; null: there is none.</summary>
+    /// <summary>The time until the next renewal; null if none is needed.</summary>
     public TimeSpan? DueIn()
     {
         lock (_lock)
             return !_isNeeded ? null
-                : _lastQuestion is { } last && clock().Since(last) is { } since && since < Pause ? Pause - since
+                : _lastRequest is { } last && clock().Since(last) is { } since && since < Interval ? Interval - since
                 : TimeSpan.Zero;
     }
 
-    /// <summary>Before the question with that number is sent.</summary>
+    /// <summary>Call before sending the renewal with this number.</summary>
     public void Asked(ulong number)
     {
         lock (_lock)
         {
-            _lastQuestion = clock();
-            _asked.Enqueue((number, _lastQuestion.Value));
+            _lastRequest = clock();
+            _pending.Enqueue((number, _lastRequest.Value));
         }
     }
 
-    /// <summary>The questions up to that number are answered.</summary>
-    /// <returns>whether one of them was</returns>
+    /// <summary>Acknowledges the renewals up to this number.</summary>
+    /// <returns>whether any of them was pending</returns>
     public bool Answered(ulong number)
     {
         lock (_lock)
         {
             HostUptime? newest = null;
-            while (_asked.TryPeek(out var question) && question.Number <= number)
-                newest = _asked.Dequeue().At;
+            while (_pending.TryPeek(out var request) && request.Number <= number)
+                newest = _pending.Dequeue().At;
             if (newest is not { } at)
                 return false;
-            _answered = at;
+            _renewedAt = at;
             Save(at);
             return true;
         }
     }
 
-    /// <summary>A question that was too early may have been left without an answer.</summary>
-    public void AskAgain()
+    /// <summary>Makes a renewal due now, because one sent too early may get no response.</summary>
+    public void RenewNow()
     {
         lock (_lock)
-            _lastQuestion = null;
+            _lastRequest = null;
     }
 
-    /// <summary>A new session: what the one before has asked is answered by nobody.</summary>
+    /// <summary>Discards the previous session's pending renewals, which will get no response.</summary>
     public void Restart()
     {
         lock (_lock)
         {
-            _asked.Clear();
-            _lastQuestion = null;
+            _pending.Clear();
+            _lastRequest = null;
         }
     }
 
@@ -122,7 +121,7 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A daemon that starts again would stop its exclusive tasks too early, never too late.
+            // This is safe: a restarted daemon would stop its exclusive tasks too early, never too late.
             LogNotSaved(path, e.Message);
         }
     }

@@ -7,10 +7,10 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Sessions;
 
-/// <summary>Keeps a session with some manager; tasks go on while there is none.</summary>
+/// <summary>Maintains a session with a manager. Tasks keep running while there is none.</summary>
 internal sealed partial class SessionLoop : IDisposable
 {
-    /// <summary>Pings detect a frozen or unreachable manager, which one in this process hardly is.</summary>
+    /// <summary>Pings detect a frozen or unreachable manager, which is unlikely for an in-process one.</summary>
     private static readonly TimeSpan LocalPingInterval = TimeSpan.FromSeconds(30);
 
     private readonly AgentContext _agent;
@@ -35,7 +35,7 @@ internal sealed partial class SessionLoop : IDisposable
         _watch = new LeaderWatch(agent, context.Roster, _connector);
     }
 
-    /// <summary>The managers know this node no more, and hear nothing of it.</summary>
+    /// <summary>This node was removed from the cluster and no longer reports to the managers.</summary>
     public bool IsRemoved => _isRemoved;
 
     /// <summary>Called when a session could not be opened, or broke.</summary>
@@ -44,7 +44,7 @@ internal sealed partial class SessionLoop : IDisposable
     /// <summary>There is a status or a description to send.</summary>
     public void Wake() => Volatile.Read(ref _session)?.Wake();
 
-    /// <summary>Ends the session for a new one, because this node has another certificate.</summary>
+    /// <summary>Restarts the session after this node's certificate has changed.</summary>
     public void Reconnect()
     {
         lock (_lock)
@@ -116,7 +116,7 @@ internal sealed partial class SessionLoop : IDisposable
                 _context.Roster.Deferred(leader);
             NoteFailure(manager, PeerException.In(e)?.Message ?? e.Message, e as SessionException);
             Failed(e);
-            if (!IsEnd(e))
+            if (!IsExpected(e))
                 LogDefect(manager, e);
             return false;
         }
@@ -171,8 +171,8 @@ internal sealed partial class SessionLoop : IDisposable
         await session.RunAsync(connection, end, ct);
     }
 
-    /// <summary>Ends the session when another manager leads.</summary>
-    /// <returns><c>ip:port</c> of that one</returns>
+    /// <summary>Ends the session when another manager becomes leader.</summary>
+    /// <returns><c>ip:port</c> of the new leader</returns>
     private async Task<string> WatchAsync(AgentSession session, string manager, CancellationTokenSource life)
     {
         try
@@ -185,8 +185,8 @@ internal sealed partial class SessionLoop : IDisposable
         }
     }
 
-    /// <summary>In the nature of networks; anything else is a defect, here or on the manager.</summary>
-    private static bool IsEnd(Exception e) => e is SessionException or PeerException or HttpRequestException
+    /// <summary>Expected network failures. Anything else is a bug in the agent or the manager.</summary>
+    private static bool IsExpected(Exception e) => e is SessionException or PeerException or HttpRequestException
         or IOException or InvalidDataException or SocketException or InvariantException or FormatException;
 
     private void NoteFailure(string manager, string error, SessionException? refusal)

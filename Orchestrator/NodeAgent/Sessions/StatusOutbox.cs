@@ -1,13 +1,13 @@
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// Statuses on their way to the managers: the newest of each task. While one report waits for its receipt the next
-/// one gathers, so that a busy manager gets fewer and larger ones. A state that a task only passes through waits a
-/// little for the next one: each report costs the managers a flush, and the host the time that the container needs.
+/// Queues the latest status of each task for the managers. Statuses accumulate while a report awaits its receipt, so
+/// a busy manager gets fewer, larger reports. Transient states are delayed briefly: each report costs the managers a
+/// disk flush, and takes time on the host that the starting container needs.
 /// </summary>
 internal sealed class StatusOutbox(TimeProvider clock)
 {
-    /// <summary>How long a task may take through states that are not told.</summary>
+    /// <summary>How long a transient state is held back in case a later state replaces it.</summary>
     public static readonly TimeSpan Passing = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Statuses in one report.</summary>
@@ -18,21 +18,19 @@ internal sealed class StatusOutbox(TimeProvider clock)
     private readonly Dictionary<TaskId, TaskStatus> _sent = [];
     private ulong _number;
 
-    /// <summary>Of the newest report that says something.</summary>
+    /// <summary>The number of the latest non-empty report.</summary>
     private ulong _sentAs;
     private bool _isUrgent;
     private string _errorOfAll = "";
 
-    /// <summary>When the oldest status that waits was put.</summary>
+    /// <summary>When the oldest waiting status was queued.</summary>
     private long _waitingSince;
 
-    /// <summary>Told when there may be something to send.</summary>
+    /// <summary>Called when there may be a report to send.</summary>
     public Action Ready { get; set; } = static () => { };
 
-    /// <summary>
-    /// Until it is empty again, every task that runs is told with this error, so that nobody sends it new connections.
-    /// </summary>
-    public string ErrorOfAll
+    /// <summary>While set, all running tasks are reported with this error, so they get no new connections.</summary>
+    public string ErrorOverride
     {
         set
         {
@@ -58,12 +56,12 @@ internal sealed class StatusOutbox(TimeProvider clock)
             if (_waiting.Count == 0)
                 (_waitingSince, _isUrgent) = (clock.GetTimestamp(), false);
             _waiting[task] = status;
-            _isUrgent |= !IsPassing(status.State);
+            _isUrgent |= !IsTransient(status.State);
         }
         Ready();
     }
 
-    /// <summary>The managers know nothing of that task any more.</summary>
+    /// <summary>Drops the statuses of a task that the managers have deleted.</summary>
     public void Forget(TaskId task)
     {
         lock (_lock)
@@ -73,14 +71,14 @@ internal sealed class StatusOutbox(TimeProvider clock)
         }
     }
 
-    /// <summary>After this there will be a report to send; null when only an event can bring one.</summary>
+    /// <summary>The time until the next report is due; null if none is scheduled.</summary>
     public TimeSpan? DueIn()
     {
         lock (_lock)
             return _sent.Count > 0 || _waiting.Count == 0 ? null : WaitLeft();
     }
 
-    /// <summary>The next report to send; null while there is nothing to say or a receipt is awaited.</summary>
+    /// <summary>The next report to send; null if none is due or a receipt is outstanding.</summary>
     public AgentStatusReport? Take()
     {
         lock (_lock)
@@ -97,13 +95,13 @@ internal sealed class StatusOutbox(TimeProvider clock)
                 Number = _sentAs,
                 Updates =
                 [
-                    .. _sent.Select(pair => new TaskStatusUpdate { TaskId = pair.Key, Status = AsTold(pair.Value) }),
+                    .. _sent.Select(pair => new TaskStatusUpdate { TaskId = pair.Key, Status = ToSend(pair.Value) }),
                 ],
             };
         }
     }
 
-    /// <summary>Says nothing: a manager that leads answers it with a receipt.</summary>
+    /// <summary>Creates an empty report. The leader's receipt for it renews the lease.</summary>
     public AgentStatusReport Ask()
     {
         lock (_lock)
@@ -122,7 +120,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
         Ready();
     }
 
-    /// <summary>A new session: what the one before left without receipt is sent again, unless there is newer.</summary>
+    /// <summary>For a new session: requeues unacknowledged statuses, unless newer ones are waiting.</summary>
     public void Restart()
     {
         lock (_lock)
@@ -135,11 +133,11 @@ internal sealed class StatusOutbox(TimeProvider clock)
         }
     }
 
-    private TaskStatus AsTold(TaskStatus status) => status.State == TaskState.Running && _errorOfAll.Length > 0
+    private TaskStatus ToSend(TaskStatus status) => status.State == TaskState.Running && _errorOfAll.Length > 0
         ? status with { Error = _errorOfAll }
         : status;
 
-    private static bool IsPassing(TaskState state) =>
+    private static bool IsTransient(TaskState state) =>
         state is TaskState.Accepted or TaskState.Preparing or TaskState.Starting;
 
     private TimeSpan WaitLeft() => _isUrgent ? TimeSpan.Zero : Passing - clock.GetElapsedTime(_waitingSince);

@@ -2,9 +2,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// Lists all containers for whoever asks: those who ask while a listing is on its way share the next one.
-/// </summary>
+/// <summary>Lists all containers. Callers that arrive during a listing share the next one.</summary>
 internal sealed class ContainerDirectory(IContainerRuntime runtime, TimeProvider clock) : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
@@ -13,8 +11,8 @@ internal sealed class ContainerDirectory(IContainerRuntime runtime, TimeProvider
     private readonly Lock _lock = new();
     private Listing? _next;
 
-    /// <summary>What is the case at some moment after the call.</summary>
-    /// <exception cref="RuntimeException">the runtime does not answer</exception>
+    /// <summary>Returns a listing that began after this call.</summary>
+    /// <exception cref="RuntimeException">the runtime does not respond</exception>
     public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)
     {
         Listing listing;

@@ -5,19 +5,19 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Containers that somebody started with a task's labels beside the task's own: they would work on the same volumes.
-/// They are stopped, and stay for whoever made them.
+/// Stops duplicate containers that were started outside swarmnet with a task's labels, since they would use the same
+/// volumes. They are not removed.
 /// </summary>
 internal sealed partial class Doubles(AgentContext agent)
 {
-    /// <summary>For the runtime, beside what the task takes to stop.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    /// <summary>Added to the task's grace period to give the timeout of the stop call.</summary>
+    private static readonly TimeSpan StopMargin = TimeSpan.FromMinutes(2);
 
     private readonly Signal _found = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Doubles");
     private ImmutableArray<TaskCopy> _running = [];
 
-    /// <summary>What the newest look has found, in place of what earlier ones did.</summary>
+    /// <summary>Replaces the pending duplicates with those from the latest listing.</summary>
     public void Take(ImmutableArray<TaskCopy> running)
     {
         ImmutableInterlocked.InterlockedExchange(ref _running, running);
@@ -25,7 +25,7 @@ internal sealed partial class Doubles(AgentContext agent)
             _found.Set();
     }
 
-    /// <summary>Until cancelled. One that takes long to stop holds up no other.</summary>
+    /// <summary>Runs until cancelled. Containers are stopped concurrently.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var stops = new Dictionary<string, Task>(StringComparer.Ordinal);
@@ -60,13 +60,13 @@ internal sealed partial class Doubles(AgentContext agent)
                     await agent.Runtime.StopAsync(found.ContainerId, found.Task.Grace, token);
                     return true;
                 },
-                found.Task.Grace + Patience,
+                found.Task.Grace + StopMargin,
                 agent.Clock,
                 ct);
         }
         catch (RuntimeException e)
         {
-            LogNotStopped(found.ContainerId, e.Message); // the next look finds it again
+            LogNotStopped(found.ContainerId, e.Message); // the next listing finds it again
         }
     }
 
@@ -78,5 +78,5 @@ internal sealed partial class Doubles(AgentContext agent)
     private partial void LogNotStopped(string container, string error);
 }
 
-/// <param name="Task">whose labels it has</param>
+/// <param name="Task">the task whose labels the container has</param>
 internal sealed record TaskCopy(TaskRecord Task, string ContainerId);

@@ -7,12 +7,12 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Runs exclusive tasks only while the managers surely know of them: they start when a manager that leads has answered,
-/// and are stopped when none has for the time of the lease.
+/// Runs exclusive tasks only while the node holds a lease. They start once the leader has responded, and are stopped
+/// when the lease expires.
 /// </summary>
 internal sealed partial class Fence(AgentContext agent, RunnerTable runners, ManagerLease lease)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
     private static readonly string Reason =
         $"stopped by its node: no manager was reachable for {Exclusiveness.Lease.TotalSeconds:0} s";
@@ -21,21 +21,21 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private readonly Signal _changed = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Fence");
 
-    /// <summary>Told when managers are to be asked from now on.</summary>
+    /// <summary>Called when lease renewals become necessary.</summary>
     public Action Asks { get; set; } = static () => { };
 
     /// <summary>
-    /// What the runners are told for now: an exclusive task is prepared, and waits for an answer. <see cref="Look"/>
-    /// comes next.
+    /// Without a lease, holds exclusive tasks in the Ready state until the leader responds. Call <see cref="Look"/>
+    /// after applying the result.
     /// </summary>
     public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(IsToRun) || !_held.IsEmpty
         ? set with { Put = [.. set.Put.Select(Hold)] }
         : set;
 
-    /// <summary>There are other tasks than before.</summary>
+    /// <summary>Triggers a check after the tasks have changed.</summary>
     public void Look() => _changed.Set();
 
-    /// <summary>A manager that leads has answered.</summary>
+    /// <summary>Starts the held tasks after the lease was renewed.</summary>
     public void Release()
     {
         foreach (var task in _held.Keys)
@@ -70,7 +70,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
                     runner.Fence(Reason);
                 }
             if (running.Length > 0)
-                await _changed.WaitAsync(Pause, ct);
+                await _changed.WaitAsync(CheckInterval, ct);
             else
                 await _changed.WaitAsync(ct);
         }
@@ -78,7 +78,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
 
     private static bool IsExclusive(TaskRecord task) => task is { Dropped: false, Fenced.Length: 0 }
         && !task.Status.State.IsTerminal()
-        // What was written down before a crash may be older than what was done.
+        // After a crash, the saved state may lag behind the actual state.
         && (IsToRun(task.Assignment)
             || (task.Status.State >= TaskState.Starting
                 && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels)));

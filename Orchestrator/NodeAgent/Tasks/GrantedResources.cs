@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Tells a task which units of generic resources are its own, as Docker does.</summary>
+/// <summary>Exposes a task's assigned generic resources to it, as Docker does.</summary>
 internal static class GrantedResources
 {
     /// <summary><c>DOCKER_RESOURCE_GPU=uuid1,uuid2</c>, or the number where units have no names.</summary>

@@ -3,10 +3,8 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// A moment since the host has started, by a clock that nobody sets and that goes on while the host sleeps.
-/// </summary>
-/// <param name="Boot">which start of the host it was</param>
+/// <summary>The time since boot, from a monotonic clock that keeps running during suspend.</summary>
+/// <param name="Boot">the boot ID</param>
 public readonly record struct HostUptime(string Boot, TimeSpan Time)
 {
     private static readonly string ThisBoot = ProcFiles.BootId();
@@ -18,6 +16,6 @@ public readonly record struct HostUptime(string Boot, TimeSpan Time)
         return new HostUptime(ThisBoot, TimeSpan.FromSeconds(seconds));
     }
 
-    /// <returns>null: of another start, which is over</returns>
+    /// <returns>null if the earlier time is from a previous boot</returns>
     public TimeSpan? Since(HostUptime earlier) => earlier.Boot == Boot ? Time - earlier.Time : null;
 }

@@ -10,8 +10,8 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Owns the runners and the work they do.</summary>
 internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
 {
-    /// <summary>After a failure of a runner: it goes on, but not in a tight loop.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+    /// <summary>The delay before a failed runner resumes.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
@@ -38,7 +38,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     public ImmutableArray<TaskRecord> Records() => [.. All().Select(runner => runner.View.Task)];
 
-    /// <param name="found">what the runtime has; null when it does not answer</param>
+    /// <param name="found">the runtime's containers; null if it did not respond</param>
     public void Restore(ImmutableArray<TaskRecord> tasks, IReadOnlyList<ContainerObservation>? found)
     {
         lock (_lock)
@@ -51,7 +51,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         }
     }
 
-    /// <summary>Takes a new or changed task over; what is known of it then.</summary>
+    /// <summary>Applies a new or changed assignment, and returns the task's current record.</summary>
     public TaskRecord Assign(Assignment wanted)
     {
         lock (_lock)
@@ -68,7 +68,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         }
     }
 
-    /// <summary>A container whose task nobody knows: a runner of its own gets rid of it, or of its whole pod.</summary>
+    /// <summary>Starts a runner that removes a container of an unknown task, or its whole pod.</summary>
     public void CleanUp(ContainerObservation container, bool isPod)
     {
         lock (_lock)
@@ -105,7 +105,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     public void Dispose() => _stop.Dispose();
 
-    /// <param name="isFresh">the listing is of this moment</param>
+    /// <param name="isFresh">whether the listing is current</param>
     private TaskRecord Add(TaskRecord task, bool isFresh)
     {
         ImmutableArray<ContainerObservation>? listed =
@@ -131,7 +131,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
 
     private async Task WorkAsync(TaskRunner runner, CancellationToken ct)
     {
-        // Whoever assigns does not wait for the first steps.
+        // Yield, so that the caller does not run the first steps.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (!ct.IsCancellationRequested)
         {
@@ -154,11 +154,11 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
             {
                 LogDefect(runner.TaskId.Value, e);
             }
-            await Task.Delay(Pause, agent.Clock, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(RetryDelay, agent.Clock, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>When a task runs, those that share something of it need not wait any more.</summary>
+    /// <summary>When a task starts running, retries the tasks that share its network or volumes.</summary>
     private void StatusChanged(TaskId task, TaskStatus status)
     {
         events.StatusChanged(task, status);

@@ -12,11 +12,11 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Makes the calls that tasks need, not too many at once.</summary>
+/// <summary>Executes runtime calls for tasks, with bounded concurrency.</summary>
 internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirectory directory, Func<NodeDescription> node)
     : IDisposable
 {
-    /// <summary>A pull may take long; it can be cancelled by what the managers want.</summary>
+    /// <summary>A pull can be slow. A change of desired state cancels it.</summary>
     private static readonly TimeSpan PrepareLimit = TimeSpan.FromHours(1);
     private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan InspectLimit = TimeSpan.FromSeconds(30);
@@ -35,8 +35,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
 
     public TaskScratch Scratch { get; } = new(agent);
 
-    /// <summary>The container as it is after an inspection, a preparation or a start; else null.</summary>
-    /// <exception cref="RuntimeException">the runtime refused or did not answer</exception>
+    /// <summary>Returns the container after an inspection, a preparation or a start; otherwise null.</summary>
+    /// <exception cref="RuntimeException">the runtime rejected the call or did not respond</exception>
     public async Task<ContainerObservation?> MakeAsync(TaskRecord task, Step.Call call, CancellationToken ct)
     {
         if (call is Step.Locate)
@@ -56,16 +56,16 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         try
         {
             var begin = Stopwatch.GetTimestamp();
-            var made = await Timed.RunAsync(
-                token => MakeNowAsync(task, call, token), LimitOf(task, call), agent.Clock, ct);
+            var result = await Timed.RunAsync(
+                token => DispatchAsync(task, call, token), LimitOf(task, call), agent.Clock, ct);
             AgentInstruments.Count(call, begin);
             if (call is not Step.Inspect && _log.IsEnabled(LogLevel.Debug))
                 LogDone(_log, task.Assignment.TaskName, call.GetType().Name, Stopwatch.GetElapsedTime(begin));
-            return made;
+            return result;
         }
         catch (NetworkException e)
         {
-            // It passes without the task's doing: the runtime is well, and the task waits.
+            // A transient error that is neither the task's nor the runtime's fault, so the task waits.
             throw new RuntimeException(RuntimeFailure.NotYet, $"network: {e.Message}", e);
         }
         finally
@@ -89,7 +89,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         }
     }
 
-    /// <summary>Nothing is left of the task in the runtime: what was made ready for it goes too.</summary>
+    /// <summary>Releases a task's files, networks and scratch space after its containers are removed.</summary>
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         agent.Files.Remove(task);
@@ -121,7 +121,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         _ => ChangeLimit,
     };
 
-    private async Task<ContainerObservation?> MakeNowAsync(TaskRecord task, Step.Call call, CancellationToken ct)
+    private async Task<ContainerObservation?> DispatchAsync(TaskRecord task, Step.Call call, CancellationToken ct)
     {
         var notice = "";
         switch (call)
@@ -324,7 +324,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     /// <param name="member">null for the main container</param>
     private RuntimeTask ToRuntime(Assignment task, PodContainer? member)
     {
-        var isForItself = LocalPorts.IsForItself(task);
+        var isForItself = LocalPorts.HasOverlayAddress(task);
         try
         {
             var context = TemplateContext.Of(task, node());

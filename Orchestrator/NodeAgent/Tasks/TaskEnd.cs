@@ -3,16 +3,16 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>The last status of a task, in all the ways it can end.</summary>
+/// <summary>Builds the terminal status for each way in which a task can end.</summary>
 internal static class TaskEnd
 {
     private const string UnhealthyContainer = "unhealthy container";
 
-    /// <summary>What a process leaves that got SIGKILL.</summary>
+    /// <summary>The exit code after SIGKILL.</summary>
     private const int Killed = 128 + 9;
 
     /// <summary>Why a running task is to be replaced.</summary>
-    public static string IllnessOf(TaskRecord task) =>
+    public static string UnhealthyReason(TaskRecord task) =>
         task.Lifeless.Length > 0 ? $"liveness probe failed: {task.Lifeless}" : UnhealthyContainer;
 
     /// <param name="container">null when there never was one</param>
@@ -24,17 +24,17 @@ internal static class TaskEnd
         (stopped with { State = TaskState.Failed, Message = "failed" })
             .WithError(TextOf(TaskErrorKind.HostEvent), TaskError.Of(TaskErrorKind.HostEvent));
 
-    /// <summary>Nothing was wrong with it: the managers replace it as one whose node is lost.</summary>
+    /// <summary>The task did not fail. The managers replace it as if its node were lost.</summary>
     /// <param name="container">null when there never was one</param>
     public static TaskStatus OfFenced(TaskRecord task, ContainerObservation? container, DateTimeOffset now) =>
         Status(TaskState.Orphaned, "stopped", container, now) with { Error = task.Fenced };
 
-    /// <summary>Its process ended although nobody asked it to, or because its health check failed.</summary>
-    public static TaskStatus ByItself(TaskRecord task, ContainerObservation ended, DateTimeOffset now)
+    /// <summary>The process exited on its own, or was stopped after a failed health check.</summary>
+    public static TaskStatus OnExit(TaskRecord task, ContainerObservation ended, DateTimeOffset now)
     {
         if (task.Unhealthy)
             return Failed(ended, now)
-                .WithError(IllnessOf(task) + (task.Lifeless.Length > 0 ? "" : Suffix(ended.LastLine)));
+                .WithError(UnhealthyReason(task) + (task.Lifeless.Length > 0 ? "" : Suffix(ended.LastLine)));
         if (Interrupted(ended, now) is { } interrupted)
             return interrupted;
         return ended.ExitCode == 0
@@ -66,9 +66,7 @@ internal static class TaskEnd
         Container = new ContainerStatus { ContainerId = task.ContainerId },
     };
 
-    /// <summary>
-    /// The runtime says that it can never work: before the start the task is refused, later it has failed.
-    /// </summary>
+    /// <summary>A permanent runtime error: the task is Rejected before its start, and Failed afterwards.</summary>
     public static TaskStatus Refused(TaskRecord task, RuntimeException error, DateTimeOffset now) => new()
     {
         State = task.Status.State < TaskState.Starting ? TaskState.Rejected : TaskState.Failed,

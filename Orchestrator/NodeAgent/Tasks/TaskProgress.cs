@@ -10,18 +10,18 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>A task and what is known of its container.</summary>
 public sealed record TaskAndContainer(TaskRecord Task, ContainerFinding Seen);
 
-/// <summary>How a step, once taken, changes what is known. Pure.</summary>
+/// <summary>Pure functions that apply the outcome of a step to a task's state.</summary>
 public static class TaskProgress
 {
-    /// <summary>Delays between tries while the runtime does not answer.</summary>
+    /// <summary>The retry backoff while the runtime does not respond.</summary>
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
 
     /// <summary>No retry is further away, unless the host's clock was set back.</summary>
     public static TimeSpan LongestPause => Retry.Cap;
 
-    /// <summary>An agent hears of the task for the first time, or again after its own start.</summary>
-    /// <param name="listed">containers with the task's labels; null: the runtime has not told them</param>
-    /// <param name="isFresh">the listing is of this moment; an older one tells which container, not how it is</param>
+    /// <summary>Builds the initial state of a new task, or of a task restored after an agent restart.</summary>
+    /// <param name="listed">containers with the task's labels; null if no listing is available</param>
+    /// <param name="isFresh">whether the listing is current; a stale one gives the container ID only</param>
     public static TaskAndContainer TakeUp(TaskRecord task, ImmutableArray<ContainerObservation>? listed, bool isFresh)
     {
         if (listed is not { } containers)
@@ -46,7 +46,7 @@ public static class TaskProgress
             : new(task with { DrainingSince = report.DrainingSince }, ContainerFinding.Unknown);
     }
 
-    /// <summary>While it is stopped for an answer, later ones do not count.</summary>
+    /// <summary>Applies a probe result. Results are ignored while the task is being stopped as unhealthy.</summary>
     internal static TaskAndContainer Heard(TaskAndContainer view, ProbeFinding finding)
     {
         if (view.Task.Unhealthy)
@@ -61,7 +61,7 @@ public static class TaskProgress
         };
     }
 
-    /// <summary>Before a call is made: what must be known even when the daemon dies during it.</summary>
+    /// <summary>Records, before a call, the state that must survive a daemon crash during the call.</summary>
     public static TaskAndContainer Begin(TaskAndContainer view, Step.Call call) => call switch
     {
         Step.Stop { Unhealthy: true } or SuspendTask { Unhealthy: true } =>
@@ -71,8 +71,8 @@ public static class TaskProgress
     };
 
     /// <param name="found">
-    /// the answer of a look, and of <see cref="Step.Prepare"/>; null after <see cref="Step.Probe"/>: it does not
-    /// answer; null after <see cref="Step.Drain"/>: nobody has a connection to it
+    /// the result of an inspection or of <see cref="Step.Prepare"/>. After <see cref="Step.Probe"/>, null means that
+    /// the probe failed. After <see cref="Step.Drain"/>, null means that no connections remain.
     /// </param>
     public static TaskAndContainer Succeed(TaskAndContainer view, Step.Call call, ContainerObservation? found)
     {
@@ -93,7 +93,7 @@ public static class TaskProgress
                     }
                     : view.Seen,
             };
-        // A look between two tries of something else does not make the next pause shorter.
+        // An inspection between retries of another call does not reset the backoff.
         var isBetween = call is Step.Inspect or Step.Locate
             && (view.Task.Status.State < TaskState.Running || view.Task.Unhealthy || InPlaceStepper.IsDown(view.Task));
         var task = view.Task with { Failures = isBetween ? view.Task.Failures : 0, RetryAt = null };
@@ -115,12 +115,10 @@ public static class TaskProgress
         };
     }
 
-    /// <summary>
-    /// The call was given up because what is wanted has changed: it may or may not have had its effect.
-    /// </summary>
+    /// <summary>The call was cancelled by a change of desired state, so its effect is unknown.</summary>
     public static TaskAndContainer GiveUp(TaskAndContainer view) => view with { Seen = ContainerFinding.Unknown };
 
-    /// <summary>The call failed. Only the runtime's refusal is the task's fault.</summary>
+    /// <summary>Applies a failed call. Only a rejection counts as the task's failure.</summary>
     public static TaskAndContainer Fail(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment) =>
         error.Failure switch
         {

@@ -6,13 +6,13 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>What the agent knows of one task, and keeps on disk.</summary>
+/// <summary>The agent's persisted state of one task.</summary>
 [MessagePackObject]
 public sealed record TaskRecord
 {
     [Key(0)] public required Assignment Assignment { get; init; }
 
-    /// <summary>The newest observed state; it only grows.</summary>
+    /// <summary>The latest observed status. Its state only advances.</summary>
     [Key(1)] public TaskStatus Status { get; init; } = new();
 
     /// <summary>Empty until there is a container.</summary>
@@ -27,31 +27,31 @@ public sealed record TaskRecord
     /// <summary>It is being stopped because its health check failed.</summary>
     [Key(5)] public bool Unhealthy { get; init; }
 
-    /// <summary>The managers have forgotten the task: what is left of it goes.</summary>
+    /// <summary>The managers have deleted the task, so its remains are removed.</summary>
     [Key(6)] public bool Dropped { get; init; }
 
-    /// <summary>Runtime calls in a row that the runtime did not answer.</summary>
+    /// <summary>Consecutive failed runtime calls.</summary>
     [Key(7)] public int Failures { get; init; }
 
     /// <summary>No runtime call before this moment.</summary>
     [Key(8)] public DateTimeOffset? RetryAt { get; init; }
 
-    /// <summary>Since then it is to stop, and was left running for the connections that it had.</summary>
+    /// <summary>When the task began draining its connections before a stop.</summary>
     [Key(9)] public DateTimeOffset? DrainingSince { get; init; }
 
-    /// <summary>Goes with every status from the preparation on.</summary>
+    /// <summary>Included in every status from the preparation on.</summary>
     [Key(10)] public string Notice { get; init; } = "";
 
-    /// <summary>So said its ready probe, when it has one.</summary>
+    /// <summary>The result of the readiness probe, if there is one.</summary>
     [Key(11)] public bool IsReady { get; init; }
 
-    /// <summary>Why its ready probe says no, once that is worth a word; else empty.</summary>
+    /// <summary>Why the readiness probe fails, once the failure is reportable; otherwise empty.</summary>
     [Key(12)] public string Unready { get; init; } = "";
 
-    /// <summary>Why its live probe says that it is not worth keeping; else empty.</summary>
+    /// <summary>Why the liveness probe failed; otherwise empty.</summary>
     [Key(13)] public string Lifeless { get; init; } = "";
 
-    /// <summary>Why it has to end though the managers want it; empty when it has not.</summary>
+    /// <summary>Why the node must stop the task regardless of its desired state; otherwise empty.</summary>
     [Key(14)] public string Fenced { get; init; } = "";
 
     /// <summary>Boot id of the host when the task was started or, before that, assigned.</summary>
@@ -113,16 +113,16 @@ public sealed record TaskRecord
         Dropped = true,
     };
 
-    /// <summary>Its container is made, so credentials of a registry are not kept any longer.</summary>
+    /// <summary>Drops the registry credentials, which are not needed once the container exists.</summary>
     public TaskRecord Prepared(string notice) => this with
     {
         Notice = notice, Assignment = Assignment with { RegistryAuth = "" },
     };
 
     /// <summary>
-    /// As an agent takes it up after its own start. What it has saved may be older than its end by a moment, in which
-    /// the task was told to stop, and replaced: so one that had not started waits for the managers, who tell all anew.
-    /// An exclusive task also waits for them before a restart in place.
+    /// The record to use after an agent restart. The saved state may predate an order to stop and replace the task,
+    /// so a task that had not started waits until the managers resend their assignments. An exclusive task also waits
+    /// for them before a restart in place.
     /// </summary>
     public TaskRecord AfterRestart() =>
         Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete && (Status.State <= TaskState.Starting
@@ -169,7 +169,7 @@ public sealed record TaskRecord
         },
     };
 
-    /// <summary>The managers' newest word. What they want and what they know only grows.</summary>
+    /// <summary>Merges the latest assignment. The desired and observed states only advance.</summary>
     public TaskRecord Merge(Assignment wanted) => this with
     {
         Assignment = wanted.Desired >= Assignment.Desired ? wanted : wanted with { Desired = Assignment.Desired },
@@ -177,7 +177,7 @@ public sealed record TaskRecord
         Dropped = false,
     };
 
-    /// <summary>It is the main container. Others with its labels are somebody's copies.</summary>
+    /// <summary>Whether this is the task's main container, and not a duplicate with the same labels.</summary>
     public bool IsOwn(ContainerObservation container) =>
         container.Member.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
 
@@ -205,7 +205,7 @@ public sealed record TaskRecord
         && (isCompleteSet || !Status.ImageVolumes.IsEmpty
             || (known.State == TaskState.Assigned && Status.State > TaskState.Assigned));
 
-    /// <summary>Whoever knows that status would learn nothing from this task's.</summary>
+    /// <summary>Whether this task's status adds nothing to the known status.</summary>
     public bool IsKnownAs(TaskStatus known) =>
         Status.State < known.State
         || (Status.State == known.State

@@ -4,12 +4,12 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Takes the steps of one task, one after the other.</summary>
+/// <summary>Executes the steps of one task sequentially.</summary>
 internal sealed class TaskRunner(
     TaskAndContainer first, AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events)
 {
-    /// <summary>Hints that come this soon after a look are mostly echoes of what that look has seen.</summary>
-    private static readonly TimeSpan Settle = TimeSpan.FromMilliseconds(100);
+    /// <summary>Debounces hints: those this soon after an inspection mostly repeat its result.</summary>
+    private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
     private readonly Signal _signal = new(agent.Clock);
@@ -18,11 +18,11 @@ internal sealed class TaskRunner(
     private CancellationTokenSource? _preparing;
     private CancellationTokenSource? _starting;
     private CancellationTokenSource? _delayingFence;
-    private DateTimeOffset _lookedAt;
+    private DateTimeOffset _inspectedAt;
     private bool _hinted;
 
-    /// <summary>What it may have waited for came during the call under way.</summary>
-    private bool _mayGoOn;
+    /// <summary>A retry was requested during the current call, so a NotYet failure needs no backoff.</summary>
+    private bool _retryRequested;
 
     /// <summary>Completes when there is a container, or there will be none. In a pod, it must have started.</summary>
     public Task Contained => _contained.Task;
@@ -43,26 +43,25 @@ internal sealed class TaskRunner(
         }
     }
 
-    /// <summary>The managers' newest word.</summary>
     public void Assign(Assignment wanted) => Command(view => view with { Task = view.Task.Merge(wanted) });
 
     /// <inheritdoc cref="TaskRecord.After"/>
     public void StartAfter(TaskRecord other) => Command(view => view with { Task = view.Task.After(other) });
 
-    /// <summary>The managers have forgotten the task.</summary>
+    /// <summary>Removes a task that the managers have deleted.</summary>
     public void Drop() => Command(view => view with { Task = view.Task with { Dropped = true } });
 
     /// <inheritdoc cref="TaskRecord.AtHostShutdown"/>
     public void EndWithHost() => Command(view => view with { Task = view.Task.AtHostShutdown() });
 
-    /// <summary>It has to end at once, whatever the managers want.</summary>
+    /// <summary>Stops the task immediately, regardless of its desired state.</summary>
     public void Fence(string reason) => Command(view =>
         view with { Task = view.Task with { Fenced = reason, RetryAt = null } });
 
-    /// <summary>The runtime answers again, or what the task shares runs now.</summary>
+    /// <summary>Skips the backoff: the runtime has recovered, or a dependency is now running.</summary>
     public void Retry() => Command(view =>
     {
-        _mayGoOn = true;
+        _retryRequested = true;
         return view with { Task = view.Task with { RetryAt = null } };
     });
 
@@ -82,7 +81,7 @@ internal sealed class TaskRunner(
     public static bool MustSaveBefore(Step.Report report, TaskRecord task) =>
         task.Status.Suspension is not null && report.Status.State.IsTerminal();
 
-    /// <summary>Something may have happened to the container.</summary>
+    /// <summary>Signals that the container may have changed.</summary>
     public void Hint()
     {
         lock (_lock)
@@ -90,7 +89,7 @@ internal sealed class TaskRunner(
         _signal.Set();
     }
 
-    /// <summary>Until nothing is left of the task.</summary>
+    /// <summary>Runs until the task is completely removed.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         await using var prober = new TaskProber(agent, Take);
@@ -138,25 +137,25 @@ internal sealed class TaskRunner(
 
     private async Task CallAsync(Step.Call call, CancellationToken ct)
     {
-        using var giveUp = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var task = Begin(call, giveUp);
+        using var abort = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var task = Begin(call, abort);
         try
         {
             if (call is InspectPod)
             {
-                var containers = await calls.InspectPodAsync(task, giveUp.Token);
+                var containers = await calls.InspectPodAsync(task, abort.Token);
                 Update(view => PodProgress.Inspected(view, containers, agent.Moment));
                 return;
             }
             if (call is Step.Start or StartMember { IsRestart: false } or RestartTask
                 && ReasonToWait(task.Assignment) is { } reason)
                 throw new RuntimeException(RuntimeFailure.NotYet, reason);
-            // The next daemon must know why the container has stopped or started, and may have no manager to ask.
+            // The next daemon must know why the container stopped or started, even if no manager is reachable.
             if (call is SuspendTask or RestartTask && task.Status.Suspension is not null)
                 events.SaveNow();
             if (call is RestartTask)
-                await BeforeRestart(task, giveUp.Token);
-            var found = await calls.MakeAsync(task, call, giveUp.Token);
+                await BeforeRestart(task, abort.Token);
+            var found = await calls.MakeAsync(task, call, abort.Token);
             Update(view => TaskProgress.Succeed(view, call, found));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
@@ -168,7 +167,7 @@ internal sealed class TaskRunner(
             Update(view =>
             {
                 var failed = TaskProgress.Fail(view, call, e, agent.Moment);
-                return _mayGoOn && e.Failure == RuntimeFailure.NotYet
+                return _retryRequested && e.Failure == RuntimeFailure.NotYet
                     ? failed with { Task = failed.Task with { RetryAt = null } }
                     : failed;
             });
@@ -181,23 +180,23 @@ internal sealed class TaskRunner(
         }
     }
 
-    private TaskRecord Begin(Step.Call call, CancellationTokenSource giveUp)
+    private TaskRecord Begin(Step.Call call, CancellationTokenSource abort)
     {
         Update(view => TaskProgress.Begin(view, call));
         if (call is Step.Start or StartMember && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
             Update(view => view with { Task = view.Task with { Boot = boot } });
         lock (_lock)
         {
-            _mayGoOn = false;
+            _retryRequested = false;
             if (call is Step.Inspect or InspectPod)
-                (_hinted, _lookedAt) = (false, agent.Now);
+                (_hinted, _inspectedAt) = (false, agent.Now);
             if (call is Step.Prepare or StopSidecar)
-                _preparing = giveUp;
+                _preparing = abort;
             if (call is Step.Start or StartMember or RestartTask)
-                _starting = giveUp;
+                _starting = abort;
             if (call is Step.Inspect or InspectPod or SuspendTask
                 || (call is Step.Stop && _view.Task.Fenced.Length == 0 && GracefulStop.AppliesTo(_view.Task)))
-                _delayingFence = giveUp;
+                _delayingFence = abort;
             EndWaits();
             return _view.Task;
         }
@@ -210,15 +209,15 @@ internal sealed class TaskRunner(
         bool hinted;
         lock (_lock)
             hinted = _hinted && (until is null || wait.IsWatching);
-        if (hinted && (now < _lookedAt || now >= _lookedAt + Settle))
+        if (hinted && (now < _inspectedAt || now >= _inspectedAt + Debounce))
         {
             lock (_lock)
                 _hinted = false;
             Update(TaskProgress.GiveUp);
             return;
         }
-        if (hinted && (until is null || until > _lookedAt + Settle))
-            until = _lookedAt + Settle;
+        if (hinted && (until is null || until > _inspectedAt + Debounce))
+            until = _inspectedAt + Debounce;
         if (until is null)
             await _signal.WaitAsync(ct);
         else
@@ -239,22 +238,22 @@ internal sealed class TaskRunner(
     /// <summary>Ends waits that have become pointless. Under the lock.</summary>
     private void EndWaits()
     {
-        var isThere = _view.Task.IsPod
+        var hasContainer = _view.Task.IsPod
             ? _view.Seen is ContainerFinding.Seen { Container.State: not ContainerState.Created }
             : _view.Task.ContainerId.Length > 0;
-        if (isThere || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
+        if (hasContainer || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
             _contained.TrySetResult();
         var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
         if (_view.Task.Dropped || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
             _preparing?.CancelSoon();
-        // It may wait for its turn, and come when another one runs elsewhere.
+        // A queued start could otherwise happen after a replacement is already running on another node.
         if (isOver)
             _starting?.CancelSoon();
         if (_view.Task.MustStopAtOnce())
             _delayingFence?.CancelSoon();
     }
 
-    /// <summary>Statuses that this node found out itself are told to the managers.</summary>
+    /// <summary>Applies a locally observed change, and reports a new status to the managers.</summary>
     private void Update(Func<TaskAndContainer, TaskAndContainer> change)
     {
         TaskAndContainer before, after;
@@ -272,10 +271,10 @@ internal sealed class TaskRunner(
     }
 }
 
-/// <summary>Whom a runner tells.</summary>
+/// <summary>A runner's callbacks.</summary>
 internal sealed record TaskRunnerEvents
 {
-    /// <summary>What is on disk is out of date.</summary>
+    /// <summary>The persisted state is out of date.</summary>
     public required Action Changed { get; init; }
 
     /// <summary>Writes the tasks to disk before it returns.</summary>

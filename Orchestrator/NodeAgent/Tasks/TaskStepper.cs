@@ -8,27 +8,25 @@ using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>The life cycle of a task on its node, as one pure function: what is the case → what to do next.</summary>
+/// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step.</summary>
 public static class TaskStepper
 {
-    /// <summary>From the start of a container that has ports; then it counts as running, listening or not.</summary>
+    /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
     private static readonly TimeSpan ListenLimit = TimeSpan.FromSeconds(10);
 
-    /// <summary>The same for one that publishes nothing: it may be no server, though its image is one's.</summary>
+    /// <summary>The listen timeout without published ports: an image may expose ports that are never used.</summary>
     private static readonly TimeSpan ServerLimit = TimeSpan.FromSeconds(3);
 
-    /// <summary>For the connections of a task that is to stop, which may be idle.</summary>
+    /// <summary>How long a stopping task waits for its connections, which may be idle.</summary>
     private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(2);
 
-    /// <summary>For those that the program has not even taken yet, or not read, since it has much to do.</summary>
+    /// <summary>The drain timeout for connections that a busy program has not yet accepted or read.</summary>
     private static readonly TimeSpan UnservedLimit = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// For all nodes to hear that a task takes no new connections, when its own node says so; mostly it takes a tenth.
-    /// </summary>
+    /// <summary>Time for all nodes to learn that a task takes no new connections. A tenth usually suffices.</summary>
     public static TimeSpan RotationLimit { get; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Between two looks whether it listens, or is in use.</summary>
+    /// <summary>The interval between checks for listening ports or open connections.</summary>
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Between the first checks whether a task listens, if requests may be held for it.</summary>
@@ -37,8 +35,6 @@ public static class TaskStepper
     /// <summary>Between two checks for long requests through a proxy.</summary>
     private static readonly TimeSpan RequestPause = TimeSpan.FromMilliseconds(250);
 
-    /// <param name="task">what is known and wanted</param>
-    /// <param name="seen">what is the case with its container</param>
     public static Step Next(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
     {
         var step = Decide(task, seen, now);
@@ -56,7 +52,7 @@ public static class TaskStepper
         if (task.Dropped)
             return CleanUp(task, seen);
         if (task.Status.State.IsTerminal())
-            return Rest(task, seen);
+            return StayStopped(task, seen);
         if (task.Fenced.Length > 0)
             return Fence(task, seen, now);
         return task.Assignment.Desired >= TaskState.Shutdown
@@ -64,7 +60,7 @@ public static class TaskStepper
             : Advance(task, seen, now);
     }
 
-    /// <summary>Nobody wants the task any more: stop it gracefully, then delete it.</summary>
+    /// <summary>The task was deleted: stop its container gracefully, then remove it.</summary>
     private static Step CleanUp(TaskRecord task, ContainerFinding seen) => seen switch
     {
         ContainerFinding.None => new Step.Forget(),
@@ -74,11 +70,11 @@ public static class TaskStepper
         _ => new Step.Remove(task.ContainerId),
     };
 
-    /// <summary>An ended task keeps its container, for its logs; but it must not run.</summary>
-    private static Step Rest(TaskRecord task, ContainerFinding seen) => seen switch
+    /// <summary>A terminal task keeps its container for the logs, but the container must not run.</summary>
+    private static Step StayStopped(TaskRecord task, ContainerFinding seen) => seen switch
     {
         ContainerFinding.Seen { Container.State: ContainerState.Running } => Stop(task),
-        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => Look(task), // somebody may have started it again
+        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => Look(task), // it may have been started manually
         _ => new Step.Wait(null),
     };
 
@@ -93,7 +89,7 @@ public static class TaskStepper
         _ => new Step.Report(TaskEnd.OnRequest(null, now)),
     };
 
-    /// <summary>Nobody's connections are waited for: another task may soon be in its place.</summary>
+    /// <summary>Stops without draining, because a replacement may start soon.</summary>
     private static Step Fence(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
     {
         ContainerFinding.NotLooked when task.ContainerId.Length > 0 => task.Stopped ? Look(task) : Stop(task),
@@ -104,8 +100,8 @@ public static class TaskStepper
     };
 
     /// <summary>
-    /// No new connections come, since the managers have seen to that first. Those that it has may end: many a program
-    /// drops them when it hears the stop signal. Requests through a proxy get the stop grace period.
+    /// Waits for open connections to finish, because many programs drop them on the stop signal. The managers have
+    /// already stopped new connections. Proxied requests get the stop grace period.
     /// </summary>
     /// <returns>null when it may stop</returns>
     internal static Step? Drain(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
@@ -121,17 +117,17 @@ public static class TaskStepper
             WaitsForProxies = waited < task.Grace,
             ExceptPeers = task.LongRequests?.Peers ?? [],
         };
-        if (task.DrainingSince is null || seen.ProbedAt is not { } looked)
+        if (task.DrainingSince is null || seen.ProbedAt is not { } probedAt)
             return drain;
         if (!seen.Answers)
             return null;
-        var next = looked + (drain.OnlyProxied ? RequestPause : FirstPause);
+        var next = probedAt + (drain.OnlyProxied ? RequestPause : FirstPause);
         return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
     }
 
     private static bool MayDrain(TaskRecord task, DateTimeOffset now) =>
         task is { Stopped: false, Unhealthy: false, Status.State: TaskState.Running }
-        && LocalPorts.IsForItself(task.Assignment)
+        && LocalPorts.HasOverlayAddress(task.Assignment)
         && (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest
             || (now >= since && now < since + LongestDrain(task)));
 
@@ -173,7 +169,7 @@ public static class TaskStepper
             ? new Step.Report(TaskEnd.NotStarted(created, now))
             : task.Assignment.Desired > TaskState.Ready ? new Step.Start(task.ContainerId) : new Step.Wait(null),
         ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
-        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.ByItself(task, ended, now)),
+        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
         _ => Look(task),
     };
 
@@ -181,7 +177,7 @@ public static class TaskStepper
     {
         ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
         ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
-        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.ByItself(task, ended, now)),
+        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
         _ => Look(task),
     };
 
@@ -193,12 +189,12 @@ public static class TaskStepper
         if (running is { Pid: 0, StartedAt: null }
             && (task.IsStarting || PortDetector.IsActive(task)
                 || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel)))
-            return Look(task); // known from a list, which does not tell whether it listens, or whom to ask
-        var question = QuestionTo(task, seen, now);
-        if (question is not null && seen.ProbedAt is null)
-            return question;
+            return Look(task); // a listing lacks the details needed for port checks and probes
+        var portProbe = PortProbe(task, seen, now);
+        if (portProbe is not null && seen.ProbedAt is null)
+            return portProbe;
         var isAwaited = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
-        var state = running.Health == ContainerHealth.Starting || question is not null || isAwaited
+        var state = running.Health == ContainerHealth.Starting || portProbe is not null || isAwaited
             ? TaskState.Starting
             : TaskState.Running;
         if (state < task.Status.CurrentState)
@@ -210,12 +206,12 @@ public static class TaskStepper
             Timestamp = state == known.CurrentState ? known.Timestamp : task.NextTimestamp(now),
             Message = state == TaskState.Running ? "started"
                 : isAwaited ? "waiting for the readiness probe"
-                : question is null ? "waiting for the health check"
+                : portProbe is null ? "waiting for the health check"
                 : "waiting for the task to listen on port "
-                    + string.Join(question.OneIsEnough ? " or " : ", ", question.Ports),
+                    + string.Join(portProbe.OneIsEnough ? " or " : ", ", portProbe.Ports),
             Container = new ContainerStatus
             {
-                // A list of containers tells less than a look at one: what it leaves out is still so.
+                // A listing has less detail than an inspection, so keep the known values for missing fields.
                 ContainerId = running.ContainerId, Pid = running.Pid > 0 ? running.Pid : known.Container?.Pid ?? 0,
             },
             Suspension = known.Suspension,
@@ -225,8 +221,8 @@ public static class TaskStepper
             ImageVolumes = UncoveredVolumes.Of(task, seen),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
         };
-        // Others send no new connections to one that runs with an error.
-        if (ReadinessError(task, question) is { Length: > 0 } unready)
+        // Load balancers send no new connections to a running task that has an error.
+        if (ReadinessError(task, portProbe) is { Length: > 0 } unready)
             status = status.WithError(unready, TaskError.Of(TaskErrorKind.NotReady));
         // The state of a restarted task cannot go back, so an error keeps it out of the load balancer.
         if (state < known.State)
@@ -239,12 +235,12 @@ public static class TaskStepper
         status = TaskTrial.Apply(task, status, now);
         if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
             return new Step.Report(status);
-        if (question is null)
+        if (portProbe is null)
             return TaskTrial.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);
         var next = seen.ProbedAt!.Value + PauseAfter(task, now - StartOf(task, running));
         return next > now
             ? new Step.Wait(next) { IsWatching = true }
-            : question;
+            : portProbe;
     }
 
     private static string ReadinessError(TaskRecord task, Step.Probe? probe)
@@ -256,18 +252,17 @@ public static class TaskStepper
             : "";
     }
 
-    /// <summary>Others send no new connections to a task that runs with an error, as soon as they have heard of it.
-    /// </summary>
+    /// <summary>Reports an error and waits for the load balancers to stop sending new connections.</summary>
     /// <returns>null when it may stop</returns>
     private static Step? LeaveRotation(TaskRecord task, DateTimeOffset now)
     {
-        var (said, why) = (task.Status, TaskEnd.IllnessOf(task));
+        var (current, why) = (task.Status, TaskEnd.UnhealthyReason(task));
         if (task.Unhealthy || !LocalPorts.MayServe(task))
             return null;
-        if (said.Error != why)
-            return new Step.Report(said.WithError(why) with { IsPrimary = false, Timestamp = now });
-        var end = said.Timestamp + RotationLimit;
-        return now >= said.Timestamp && now < end ? new Step.Wait(end) : null;
+        if (current.Error != why)
+            return new Step.Report(current.WithError(why) with { IsPrimary = false, Timestamp = now });
+        var end = current.Timestamp + RotationLimit;
+        return now >= current.Timestamp && now < end ? new Step.Wait(end) : null;
     }
 
     /// <summary>
@@ -275,7 +270,7 @@ public static class TaskStepper
     /// is limited, and a health check or readiness probe replaces it.
     /// </summary>
     /// <returns>null when there is nothing to wait for</returns>
-    private static Step.Probe? QuestionTo(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
+    private static Step.Probe? PortProbe(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
         var age = now - StartOf(task, running);
@@ -284,7 +279,7 @@ public static class TaskStepper
             return null;
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return new Step.Probe(running, running.Exposed, now) { OneIsEnough = true };
-        if (!LocalPorts.IsForItself(task.Assignment))
+        if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
         if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenLimit)
         {
@@ -345,10 +340,10 @@ public abstract record Step
     {
     }
 
-    /// <summary>A call to the runtime: limited in number, may fail, may have to wait.</summary>
+    /// <summary>A runtime call. It may be queued by the concurrency limit, and may fail.</summary>
     public abstract record Call : Step;
 
-    /// <summary>Make everything ready short of starting.</summary>
+    /// <summary>Create the container without starting it.</summary>
     public sealed record Prepare : Call;
 
     public sealed record Start(string ContainerId) : Call;
@@ -364,10 +359,9 @@ public abstract record Step
     /// <summary>Kill and delete the container.</summary>
     public sealed record Remove(string ContainerId) : Call;
 
-    /// <summary>Look at the container.</summary>
     public sealed record Inspect(string ContainerId) : Call;
 
-    /// <summary>Look whether a running container takes connections; costs next to nothing.</summary>
+    /// <summary>A cheap check whether a running container is listening.</summary>
     /// <param name="Ports">TCP ports in its own network</param>
     public sealed record Probe(ContainerObservation Container, ImmutableArray<uint> Ports, DateTimeOffset At) : Call
     {
@@ -375,8 +369,8 @@ public abstract record Step
         public bool OneIsEnough { get; init; }
     }
 
-    /// <summary>Look whether others have connections to a running container; costs next to nothing.</summary>
-    /// <param name="OnlyUnserved">those that the program has dealt with may be idle for ever</param>
+    /// <summary>A cheap check whether a running container has inbound connections.</summary>
+    /// <param name="OnlyUnserved">count only unaccepted or unread connections; others may stay idle forever</param>
     public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnserved) : Call
     {
         /// <summary>The time for all other connections is over.</summary>
@@ -394,7 +388,7 @@ public abstract record Step
     /// <summary>Find the container whose id is not known, if there is one.</summary>
     public sealed record Locate : Call;
 
-    /// <summary>Take over this status and tell the managers.</summary>
+    /// <summary>Adopt this status and report it to the managers.</summary>
     public sealed record Report(TaskStatus Status) : Step
     {
         /// <summary>If not null, the next <see cref="TaskRecord.RestartAt"/>.</summary>
@@ -410,14 +404,14 @@ public abstract record Step
         public DateTimeOffset? DrainingSince { get; init; }
     }
 
-    /// <summary>Nothing to do until something happens, or until that moment.</summary>
+    /// <summary>Wait for an event, or until the given time.</summary>
     public sealed record Wait(DateTimeOffset? Until) : Step
     {
-        /// <summary>The runtime answers: a hint that the container has changed is worth a look before that.</summary>
+        /// <summary>The runtime is responsive, so a change hint triggers an inspection before the wait ends.</summary>
         public bool IsWatching { get; init; }
     }
 
-    /// <summary>Nothing is left of the task.</summary>
+    /// <summary>The task is completely removed.</summary>
     public sealed record Forget : Step;
 }
 
@@ -428,7 +422,7 @@ public abstract record ContainerFinding
     {
     }
 
-    /// <summary>Nobody has looked since something may have changed.</summary>
+    /// <summary>The container has not been inspected since it may have changed.</summary>
     public static ContainerFinding Unknown { get; } = new NotLooked();
 
     /// <summary>There is no container.</summary>
@@ -444,7 +438,7 @@ public abstract record ContainerFinding
     public static ContainerFinding Of(ContainerObservation? container) =>
         container is null ? Absent : new Seen(container);
 
-    /// <param name="listed">of the task, maybe older than this: where it differs, a look tells</param>
+    /// <param name="listed">a possibly stale list entry; a difference calls for an inspection</param>
     public bool DiffersFrom(ContainerObservation? listed) => this switch
     {
         Seen { Container: var known } => listed is null
@@ -452,15 +446,15 @@ public abstract record ContainerFinding
             || known.Health != listed.Health
             || (listed.Pid != 0 && known.Pid != listed.Pid), // an engine lists no process ids
         None => listed is not null,
-        _ => false, // the task looks by itself
+        _ => false, // the runner inspects it anyway
     };
 
     public sealed record Seen(ContainerObservation Container) : ContainerFinding
     {
-        /// <summary>When <see cref="Answers"/> was found out last; null: nobody has asked.</summary>
+        /// <summary>When <see cref="Answers"/> was last determined; null if never.</summary>
         public DateTimeOffset? ProbedAt { get; init; }
 
-        /// <summary>It takes connections at its ports.</summary>
+        /// <summary>The container is listening or, while it drains, still has connections.</summary>
         public bool Answers { get; init; }
 
         /// <summary>The peers of the proxied requests that the last <see cref="Step.Drain"/> has found.</summary>

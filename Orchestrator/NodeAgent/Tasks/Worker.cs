@@ -7,12 +7,10 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>
-/// Runs what the managers assign: one runner a task, hints from the runtime, and a slow look at everything.
-/// </summary>
+/// <summary>Runs the assigned tasks, with one runner per task, runtime events and a periodic full resync.</summary>
 internal sealed partial class Worker : IDisposable
 {
-    private static readonly TimeSpan FirstLook = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RestoreTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan ShutdownPoll = TimeSpan.FromMilliseconds(100);
@@ -23,15 +21,15 @@ internal sealed partial class Worker : IDisposable
     private readonly StatusOutbox _outbox;
     private readonly RunnerTable _runners;
     private readonly ContainerDirectory _directory;
-    private readonly Doubles _doubles;
+    private readonly Doubles _duplicates;
     private readonly Signal _sweep;
     private readonly ILogger _log;
-    private bool _knowsAll;
+    private bool _isSynced;
 
     public Worker(AgentContext agent, RunnerTable runners, StatusOutbox outbox, ContainerDirectory directory)
     {
         (_agent, _runners, _outbox, _directory) = (agent, runners, outbox, directory);
-        _doubles = new Doubles(agent);
+        _duplicates = new Doubles(agent);
         _sweep = new Signal(agent.Clock);
         _log = agent.Loggers.For("Agents.Worker");
     }
@@ -39,14 +37,12 @@ internal sealed partial class Worker : IDisposable
     /// <summary>Called when the runtime does not list its containers.</summary>
     public Action ListFailed { get; init; } = static () => { };
 
-    /// <summary>
-    /// Takes up the tasks of an earlier run, with what the runtime says of them now, if it answers soon.
-    /// </summary>
+    /// <summary>Restores the previous run's tasks, with their current containers if the runtime responds.</summary>
     public async Task RestoreAsync(ImmutableArray<TaskRecord> tasks, CancellationToken ct)
     {
         try
         {
-            var found = await Timed.RunAsync(_directory.ListAsync, FirstLook, _agent.Clock, ct);
+            var found = await Timed.RunAsync(_directory.ListAsync, RestoreTimeout, _agent.Clock, ct);
             _runners.Restore(tasks, found);
             LogRestored(tasks.Length, found.Count);
         }
@@ -57,19 +53,19 @@ internal sealed partial class Worker : IDisposable
         }
     }
 
-    /// <summary>Until cancelled. The tasks themselves go on running.</summary>
+    /// <summary>Runs until cancelled. The tasks keep running afterwards.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         try
         {
-            await Task.WhenAll(_runners.RunAsync(ct), WatchAsync(ct), SweepAsync(ct), _doubles.RunAsync(ct));
+            await Task.WhenAll(_runners.RunAsync(ct), WatchAsync(ct), SweepAsync(ct), _duplicates.RunAsync(ct));
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
         }
     }
 
-    /// <summary>A set that fits: the caller has compared the versions.</summary>
+    /// <summary>The caller has already checked the set's version.</summary>
     public void Apply(AssignmentSet set)
     {
         foreach (var wanted in set.Put)
@@ -83,11 +79,11 @@ internal sealed partial class Worker : IDisposable
         if (!set.Complete)
             return;
         _agent.Files.KeepOnly(_runners.All().Select(runner => runner.TaskId));
-        Volatile.Write(ref _knowsAll, true);
+        Volatile.Write(ref _isSynced, true);
         _sweep.Set();
     }
 
-    /// <summary>Secrets and configs have come: tasks that wait for some go on.</summary>
+    /// <summary>Stores received secrets and configs, and resumes the tasks that wait for them.</summary>
     public void Apply(TaskFileSet set)
     {
         _agent.Files.Take(set);
@@ -123,25 +119,25 @@ internal sealed partial class Worker : IDisposable
             outage.Apply(engine, _runners, _agent.Now);
     }
 
-    /// <summary>Tells the managers that tasks here take no new connections, until <see cref="Stay"/>.</summary>
-    /// <returns>false when nobody sends them any</returns>
+    /// <summary>Reports that this node's tasks take no new connections, until <see cref="Stay"/>.</summary>
+    /// <returns>false if no task here receives connections</returns>
     public bool LeaveRotation(string reason)
     {
-        _outbox.ErrorOfAll = reason;
+        _outbox.ErrorOverride = reason;
         var serving = _runners.Records().Where(LocalPorts.MayServe).ToArray();
         foreach (var task in serving)
             _outbox.Put(task.TaskId, task.Status);
         return serving.Length > 0;
     }
 
-    /// <summary>The next session tells how tasks really are.</summary>
-    public void Stay() => _outbox.ErrorOfAll = "";
+    /// <summary>Clears the error override. The next session reports the actual task statuses.</summary>
+    public void Stay() => _outbox.ErrorOverride = "";
 
     /// <summary>Stops and removes every task; completes when nothing is left.</summary>
-    /// <exception cref="RuntimeException">the runtime does not answer; the tasks are stopped when it does</exception>
+    /// <exception cref="RuntimeException">the runtime does not respond; the tasks stop when it recovers</exception>
     public async Task StopAllAsync(CancellationToken ct)
     {
-        Volatile.Write(ref _knowsAll, true);
+        Volatile.Write(ref _isSynced, true);
         foreach (var runner in _runners.All())
             Drop(runner.TaskId);
         try
@@ -179,7 +175,7 @@ internal sealed partial class Worker : IDisposable
             await Task.Delay(ShutdownPoll, _agent.Clock, ct);
     }
 
-    /// <summary>The runtime answers again: everything may have changed meanwhile.</summary>
+    /// <summary>Resyncs every task after the runtime has recovered.</summary>
     public void Recover()
     {
         foreach (var runner in _runners.All())
@@ -211,19 +207,19 @@ internal sealed partial class Worker : IDisposable
             try
             {
                 await foreach (var hint in _agent.Runtime.WatchAsync(ct))
-                    Heed(hint);
+                    OnEvent(hint);
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
             {
                 LogWatchFailed(e);
             }
             await Task.Delay(RetryDelay, _agent.Clock, ct);
-            Heed(new RuntimeEvent(null));
+            OnEvent(new RuntimeEvent(null));
         }
     }
 
     /// <summary>After lost events, every task is inspected: a listing does not show a restarted container.</summary>
-    private void Heed(RuntimeEvent hint)
+    private void OnEvent(RuntimeEvent hint)
     {
         if (hint.ContainerId is null)
             _sweep.Set();
@@ -242,9 +238,9 @@ internal sealed partial class Worker : IDisposable
             try
             {
                 // Read first: only then has the comparison given every remaining container a runner.
-                var knowsAll = Volatile.Read(ref _knowsAll);
+                var isSynced = Volatile.Read(ref _isSynced);
                 Compare(await _directory.ListAsync(ct));
-                if (knowsAll)
+                if (isSynced)
                     await _runners.Scratch.KeepOnlyAsync(task => _runners.Find(task) is not null, ct);
             }
             catch (RuntimeException e)
@@ -256,14 +252,11 @@ internal sealed partial class Worker : IDisposable
         }
     }
 
-    /// <summary>
-    /// A listing is older than what runners know, so it never says what is the case: where it differs, the runner
-    /// looks.
-    /// </summary>
+    /// <summary>A listing may be older than a runner's state, so a difference only triggers an inspection.</summary>
     private void Compare(IReadOnlyList<ContainerObservation> listed)
     {
         var containers = listed.ToLookup(container => container.TaskId);
-        var doubles = ImmutableArray.CreateBuilder<TaskCopy>();
+        var duplicates = ImmutableArray.CreateBuilder<TaskCopy>();
         foreach (var runner in _runners.All())
         {
             var (task, seen) = runner.View;
@@ -273,11 +266,11 @@ internal sealed partial class Worker : IDisposable
                 ? !task.Status.State.IsTerminal() || others[true].Any(own => own.State == ContainerState.Running)
                 : seen.DiffersFrom(others[true].FirstOrDefault()))
                 runner.Hint();
-            doubles.AddRange(others[false].Where(container => container.State == ContainerState.Running)
+            duplicates.AddRange(others[false].Where(container => container.State == ContainerState.Running)
                 .Select(container => new TaskCopy(task, container.ContainerId)));
         }
-        _doubles.Take(doubles.DrainToImmutable());
-        if (!Volatile.Read(ref _knowsAll))
+        _duplicates.Take(duplicates.DrainToImmutable());
+        if (!Volatile.Read(ref _isSynced))
             return;
         foreach (var container in listed.Where(container => _runners.Find(container.TaskId) is null))
         {

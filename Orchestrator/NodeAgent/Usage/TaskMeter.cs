@@ -4,13 +4,13 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Usage;
 
-/// <summary>Reads what the tasks here use, when somebody asks.</summary>
+/// <summary>Reads the resource usage of this node's tasks on demand.</summary>
 internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
 {
-    /// <summary>Whoever asks does not wait longer, however the runtime is.</summary>
+    /// <summary>The overall timeout, however slow the runtime is.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
 
-    /// <returns>by name; tasks that could not be read in time are missing</returns>
+    /// <returns>sorted by task name, without the tasks that could not be read in time</returns>
     public async Task<ImmutableArray<TaskUse>> ReadAsync(CancellationToken ct)
     {
         var found = new ConcurrentBag<TaskUse>();
@@ -36,12 +36,12 @@ internal sealed class TaskMeter(AgentContext agent, RunnerTable runners)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            // What was read in time is told.
+            // Return the partial result.
         }
         return [.. found.OrderBy(use => use.TaskName, StringComparer.Ordinal)];
     }
 
-    /// <returns>null when it has just ended, or the runtime does not tell</returns>
+    /// <returns>null if the task has just ended or the runtime call fails</returns>
     private async Task<ContainerStats?> TryReadAsync(TaskRecord task, CancellationToken ct)
     {
         try

@@ -1,26 +1,23 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Asks for votes and gives them.</summary>
+/// <summary>Leader election with pre-vote: requests and grants votes.</summary>
 internal sealed class Election(RaftState state)
 {
     private readonly HashSet<MemberId> _granted = [];
 
-    /// <summary>
-    /// A member that cannot keep a promise, since its disk hangs or its log is about to be replaced, leaves it
-    /// to others.
-    /// </summary>
-    private bool MayStand => IsEntitled && !state.DiskIsStalled && !state.Disk.IsInstalling;
+    /// <summary>A member does not campaign while its disk is stalled or a snapshot is replacing its log.</summary>
+    private bool CanCampaign => IsEligible && !state.DiskIsStalled && !state.Disk.IsInstalling;
 
     /// <summary>
-    /// Also when the newest membership takes its vote away, as long as that is not known to be committed: it may be the
-    /// only one who has that entry, and then its log is so long that nobody else can win.
+    /// Includes a member demoted by a change that is not known to be committed. It may be the only one with that
+    /// entry, and then no other member's log is recent enough to win.
     /// </summary>
-    private bool IsEntitled => state.IsVoter || state.Members.Previous.IsVoter(state.Self);
+    private bool IsEligible => state.IsVoter || state.Members.Previous.IsVoter(state.Self);
 
-    /// <summary>The only voter has nobody to wait for.</summary>
+    /// <summary>A single voter need not wait for the election timeout.</summary>
     private bool IsAlone => state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
 
-    /// <summary>A leader is there: whoever asks for votes does not hear it, and would only disturb.</summary>
+    /// <summary>There is an active leader, so a vote request would only be disruptive.</summary>
     public bool IsLed => state.Role == RaftRole.Leader || (!state.Leader.IsNone && state.Timer.IsFresh);
 
     public void Tick()
@@ -28,35 +25,35 @@ internal sealed class Election(RaftState state)
         state.Timer.Tick();
         if (!state.Timer.IsOver && !IsAlone)
             return;
-        if (MayStand)
-            AskFirst();
+        if (CanCampaign)
+            StartPreVote();
         else
             state.ForgetLeader();
     }
 
-    /// <summary>The leader hands over: stands at once.</summary>
+    /// <summary>Leadership transfer: campaigns immediately, without a pre-vote.</summary>
     public void OnTimeoutNow(Message.TimeoutNow message)
     {
-        if (state.Role == RaftRole.Follower && state.Leader == message.From && MayStand)
-            Stand(isTransfer: true);
+        if (state.Role == RaftRole.Follower && state.Leader == message.From && CanCampaign)
+            Campaign(isTransfer: true);
     }
 
-    /// <summary>A vote that would only disturb the present leader does not even raise the term.</summary>
+    /// <summary>A vote request that would disrupt an active leader does not even raise the term.</summary>
     public bool Ignores(Message message) => message is Message.Vote { IsTransfer: false } && IsLed;
 
-    public void OnPreVote(Message.PreVote ask)
+    public void OnPreVote(Message.PreVote request)
     {
-        var granted = !IsLed && IsUpToDate(ask.Last) && (ask.Term > state.Term || MayVoteFor(ask.From));
-        var term = granted ? ask.Term : state.Term;
-        state.Outbox.SendFreely(new Message.PreVoteReply(state.Self, ask.From, term, granted));
+        var granted = !IsLed && IsUpToDate(request.Last) && (request.Term > state.Term || MayVoteFor(request.From));
+        var term = granted ? request.Term : state.Term;
+        state.Outbox.SendImmediately(new Message.PreVoteReply(state.Self, request.From, term, granted));
     }
 
-    public void OnVote(Message.Vote ask)
+    public void OnVote(Message.Vote request)
     {
-        var granted = MayVoteFor(ask.From) && IsUpToDate(ask.Last);
+        var granted = MayVoteFor(request.From) && IsUpToDate(request.Last);
         if (granted)
-            state.VoteFor(ask.From);
-        state.Outbox.Send(new Message.VoteReply(state.Self, ask.From, state.Term, granted));
+            state.VoteFor(request.From);
+        state.Outbox.Send(new Message.VoteReply(state.Self, request.From, state.Term, granted));
     }
 
     public void OnPreVoteReply(Message.PreVoteReply reply)
@@ -72,13 +69,13 @@ internal sealed class Election(RaftState state)
     }
 
     /// <summary>Term and vote are durable: a candidate may count its own.</summary>
-    public void OnBound()
+    public void OnHardStateDurable()
     {
         if (state.Role == RaftRole.Candidate)
             Count(state.Self);
     }
 
-    private void AskFirst()
+    private void StartPreVote()
     {
         state.BecomePreCandidate();
         _granted.Clear();
@@ -86,7 +83,7 @@ internal sealed class Election(RaftState state)
         Count(state.Self);
     }
 
-    private void Stand(bool isTransfer)
+    private void Campaign(bool isTransfer)
     {
         state.BecomeCandidate();
         _granted.Clear();
@@ -102,20 +99,20 @@ internal sealed class Election(RaftState state)
         if (votes < state.Members.Effective.Quorum())
             return;
         if (state.Role == RaftRole.PreCandidate)
-            Stand(isTransfer: false);
+            Campaign(isTransfer: false);
         else if (state.Disk.IsBound)
             state.BecomeLeader();
     }
 
-    private void SendToVoters(Func<MemberId, Message> ask)
+    private void SendToVoters(Func<MemberId, Message> request)
     {
         foreach (var member in state.Members.Effective.Members)
         {
             if (!member.Votes || member.Id == state.Self)
                 continue;
-            var message = ask(member.Id);
+            var message = request(member.Id);
             if (message is Message.PreVote)
-                state.Outbox.SendFreely(message);
+                state.Outbox.SendImmediately(message);
             else
                 state.Outbox.Send(message);
         }

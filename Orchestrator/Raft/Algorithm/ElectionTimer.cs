@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>How long nothing was heard that would keep this member from asking for votes. In ticks.</summary>
+/// <summary>The randomized election timeout, in ticks.</summary>
 internal sealed class ElectionTimer
 {
     private readonly int _electionTicks;
@@ -18,12 +18,12 @@ internal sealed class ElectionTimer
 
     public bool IsOver => _elapsed >= _timeout;
 
-    /// <summary>A leader, if one is known, was heard of so recently that nobody else is wanted.</summary>
+    /// <summary>The leader, if one is known, was heard from within the minimum election timeout.</summary>
     public bool IsFresh => _elapsed < _electionTicks && !_leaderIsLost;
 
     public void Tick() => _elapsed++;
 
-    /// <summary>From now on, with another random timeout: members that were equal once are not again.</summary>
+    /// <summary>Picks a new random timeout, so that a tie between members does not repeat.</summary>
     public void Restart()
     {
         _elapsed = 0;
@@ -31,7 +31,7 @@ internal sealed class ElectionTimer
         _timeout = _random.Next(_electionTicks, 2 * _electionTicks);
     }
 
-    /// <summary>The leader is probably gone: only a small random part of the time is waited.</summary>
+    /// <summary>The leader is probably down: shortens the timeout to a small random wait.</summary>
     public void Shorten()
     {
         _leaderIsLost = true;

@@ -2,42 +2,42 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>What waits for the disk: at most one write is under way, and all that waits goes into the next.</summary>
+/// <summary>Batches disk writes: at most one is in flight, and everything pending goes into the next.</summary>
 internal sealed class FlushPlanner(RaftLog log, HardState durable)
 {
     private HardState _durable = durable;
-    private HardState _handed = durable;
-    private Flush? _underWay;
+    private HardState _submitted = durable;
+    private Flush? _inFlight;
     private int _age;
     private int _idle;
-    private bool _tries;
+    private bool _probeDue;
 
-    /// <summary>Term and vote of now, durable or not.</summary>
+    /// <summary>The current term and vote, which may not be durable yet.</summary>
     public HardState Current { get; set; } = durable;
 
-    /// <summary>What this member says binds it even after a crash.</summary>
+    /// <summary>The current term and vote are durable.</summary>
     public bool IsBound => _durable == Current;
 
-    /// <summary>A piece of a snapshot that is not durable yet.</summary>
+    /// <summary>A snapshot chunk that is not durable yet.</summary>
     public Message.SnapshotChunk? Chunk { get; private set; }
 
-    /// <summary>The last piece waits or is being put in place: the log is about to be replaced.</summary>
+    /// <summary>The last chunk is pending or being installed, so the log is about to be replaced.</summary>
     public bool IsInstalling => Chunk is { IsLast: true };
 
     /// <param name="ticks">how long a write may take</param>
-    public bool IsStalled(int ticks) => _underWay is not null && _age >= ticks;
+    public bool IsStalled(int ticks) => _inFlight is not null && _age >= ticks;
 
     public void Tick()
     {
-        if (_underWay is not null)
+        if (_inFlight is not null)
             _age++;
         else
             _idle++;
     }
 
-    /// <summary>Writes what is durable already: a disk that hangs is noticed before somebody needs it.</summary>
-    /// <param name="ticks">not before nothing was written for so long</param>
-    public void TryAfter(int ticks) => _tries |= _underWay is null && _idle >= ticks;
+    /// <summary>Probes the disk by rewriting the hard state, to detect a stall before a real write does.</summary>
+    /// <param name="ticks">the minimum idle time before a probe</param>
+    public void ProbeIfIdle(int ticks) => _probeDue |= _inFlight is null && _idle >= ticks;
 
     public void Write(Message.SnapshotChunk chunk)
     {
@@ -45,21 +45,21 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
         Chunk = chunk;
     }
 
-    /// <summary>The next write; null when one is under way or nothing waits.</summary>
-    /// <param name="mayInstall">false: entries handed out are not applied yet, so the state cannot be replaced</param>
+    /// <summary>The next write; null if one is in flight or nothing is pending.</summary>
+    /// <param name="mayInstall">false while handed-out entries are unapplied, so the state cannot be replaced</param>
     public Flush? Take(bool mayInstall)
     {
-        if (_underWay is not null)
+        if (_inFlight is not null)
             return null;
         var installs = IsInstalling && mayInstall;
         var chunk = IsInstalling && !mayInstall ? null : Chunk;
-        var changed = _handed != Current;
-        if (!changed && !_tries && chunk is null && (installs || !log.HasUnflushed))
+        var changed = _submitted != Current;
+        if (!changed && !_probeDue && chunk is null && (installs || !log.HasUnflushed))
             return null;
-        var hardState = changed || _tries ? Current : (HardState?)null;
-        _handed = Current;
-        (_age, _idle, _tries) = (0, 0, false);
-        return _underWay = new Flush
+        var hardState = changed || _probeDue ? Current : (HardState?)null;
+        _submitted = Current;
+        (_age, _idle, _probeDue) = (0, 0, false);
+        return _inFlight = new Flush
         {
             HardState = hardState,
             Chunk = chunk,
@@ -68,11 +68,11 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
         };
     }
 
-    /// <summary>That very write is durable.</summary>
+    /// <summary>Records that the in-flight write is durable.</summary>
     public void Complete(Flush flush)
     {
-        Invariant.Require(ReferenceEquals(flush, _underWay), "the flush that is reported is the one under way");
-        _underWay = null;
+        Invariant.Require(ReferenceEquals(flush, _inFlight), "the flush that is reported is the one under way");
+        _inFlight = null;
         _durable = flush.HardState ?? _durable;
         if (flush.Chunk is not null)
             Chunk = null;

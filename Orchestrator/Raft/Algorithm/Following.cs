@@ -2,26 +2,26 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Takes the leader's entries, and tells it what is durable.</summary>
+/// <summary>The follower's side of replication: appends the leader's entries and acknowledges durable ones.</summary>
 internal sealed class Following(RaftState state)
 {
     private ulong _term;
 
-    /// <summary>Up to here the leader's appends were found in the log, or put there.</summary>
+    /// <summary>The highest index known to match the current leader's log.</summary>
     private ulong _matched;
 
-    /// <summary>Newest round of reads that the leader asked about.</summary>
+    /// <summary>The latest read round received from the leader.</summary>
     private ulong _round;
 
-    /// <summary>The leader waits to hear that entries are durable.</summary>
+    /// <summary>An acknowledgement is due once the entries are durable.</summary>
     private bool _owesReply;
 
-    /// <summary>The log is the leader's up to here; what is committed is anyway: every leader has it.</summary>
+    /// <summary>The log matches the leader's up to here. Committed entries always do: every leader has them.</summary>
     private ulong Verified => Math.Max(_matched, state.Commit);
 
     public void OnAppend(Message.Append append)
     {
-        if (!IsWellFormed(append) || Forgot(append))
+        if (!IsWellFormed(append) || DetectDataLoss(append))
             return;
         StartTerm();
         state.Follow(append.From);
@@ -29,12 +29,12 @@ internal sealed class Following(RaftState state)
         if (state.Disk.IsInstalling)
             Accept();
         else if (append.Previous.Index > state.Commit && !state.Log.Contains(append.Previous))
-            Refuse(append.Previous);
+            Reject(append.Previous);
         else
             Take(append);
     }
 
-    /// <summary>A write is done: the leader hears of it when it waits for entries in it.</summary>
+    /// <summary>After a flush, sends the pending acknowledgement, if any.</summary>
     public void OnDurable()
     {
         if (!_owesReply || _term != state.Term || state.Role != RaftRole.Follower || state.Leader.IsNone)
@@ -46,7 +46,7 @@ internal sealed class Following(RaftState state)
     private void Take(Message.Append append)
     {
         if (append.Previous.Index >= state.Log.Base.Index && !state.Log.Contains(append.Previous))
-            throw Overruled(append, append.Previous.Index);
+            throw Conflict(append, append.Previous.Index);
         var first = append.Entries.Length;
         for (var i = 0; i < append.Entries.Length && first == append.Entries.Length; i++)
         {
@@ -62,7 +62,7 @@ internal sealed class Following(RaftState state)
             Accept();
     }
 
-    /// <summary>Takes the entries from <paramref name="first"/> on; what stood there was never committed.</summary>
+    /// <summary>Appends from <paramref name="first"/> on, truncating conflicting uncommitted entries.</summary>
     private void Replace(Message.Append append, int first)
     {
         if (first == append.Entries.Length)
@@ -71,7 +71,7 @@ internal sealed class Following(RaftState state)
         if (index <= state.Log.Last.Index)
         {
             if (index <= Verified)
-                throw Overruled(append, index);
+                throw Conflict(append, index);
             state.Log.Cut(index);
             state.Members.Cut(index);
         }
@@ -84,7 +84,7 @@ internal sealed class Following(RaftState state)
         }
     }
 
-    /// <summary>Until the term is durable the answers gather in one.</summary>
+    /// <summary>Until the term is durable, acknowledgements are deferred and merged into one.</summary>
     private void Accept()
     {
         _owesReply |= !state.Disk.IsBound;
@@ -94,7 +94,7 @@ internal sealed class Following(RaftState state)
         Reply(accepted: true, state.Log.PositionAt(match), refused: 0);
     }
 
-    private void Refuse(LogPosition previous)
+    private void Reject(LogPosition previous)
     {
         var hint = Math.Max(state.Commit, state.Log.LastNotNewer(previous with { Index = previous.Index - 1 }));
         Reply(accepted: false, state.Log.PositionAt(hint), previous.Index);
@@ -113,7 +113,7 @@ internal sealed class Following(RaftState state)
         _owesReply = false;
     }
 
-    private bool Forgot(Message.Append append)
+    private bool DetectDataLoss(Message.Append append)
     {
         if (append.Acknowledged <= state.Log.Last.Index || state.Disk.IsInstalling)
             return false;
@@ -123,7 +123,7 @@ internal sealed class Following(RaftState state)
         return true;
     }
 
-    private static InvariantException Overruled(Message.Append append, ulong index) => new(
+    private static InvariantException Conflict(Message.Append append, ulong index) => new(
         $"leader {append.From} of term {append.Term} contradicts entry {index}, which is committed or its own");
 
     private static bool IsWellFormed(Message.Append append)

@@ -1,11 +1,11 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>The leader gives its office to another, and takes no proposals until it did or it took too long.</summary>
+/// <summary>A leadership transfer. The leader rejects proposals until it completes or times out.</summary>
 internal sealed class Handover(RaftState state)
 {
     private ReplicationProgress? _to;
     private int _age;
-    private bool _isTold;
+    private bool _isSent;
 
     public bool IsUnderWay => _to is not null;
 
@@ -13,16 +13,16 @@ internal sealed class Handover(RaftState state)
     {
         _to = to;
         _age = 0;
-        _isTold = false;
+        _isSent = false;
         Advance();
     }
 
-    /// <summary>Tells the other to stand as soon as it has everything.</summary>
+    /// <summary>Sends TimeoutNow as soon as the target has caught up.</summary>
     public void Advance()
     {
-        if (_to is null || _isTold || _to.Match < state.Log.Last.Index)
+        if (_to is null || _isSent || _to.Match < state.Log.Last.Index)
             return;
-        _isTold = true;
+        _isSent = true;
         state.Outbox.Send(new Message.TimeoutNow(state.Self, _to.Id, state.Term));
     }
 

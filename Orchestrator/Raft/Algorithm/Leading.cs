@@ -2,28 +2,26 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>One term of office: takes proposals, replicates, commits, answers reads.</summary>
+/// <summary>The leader's state for one term: accepts proposals, replicates, commits and serves reads.</summary>
 internal sealed class Leading
 {
-    /// <summary>
-    /// Heartbeats write nothing, so an idle leader whose disk hangs would be found out by the first who needs it.
-    /// </summary>
-    private const int DiskTrialPeriods = 2;
+    /// <summary>Heartbeats write nothing, so an idle leader probes its disk after so many election timeouts.</summary>
+    private const int DiskProbePeriods = 2;
 
     private readonly RaftState _state;
     private readonly ProgressTable _table;
     private readonly Replication _replication;
     private readonly ReadRounds _reads;
-    private readonly Handover _handover;
-    private readonly Farewells _farewells;
+    private readonly Handover _transfer;
+    private readonly PendingRemovals _removals;
 
-    /// <summary>Index of the empty entry with which the office began.</summary>
+    /// <summary>The index of the no-op entry that began this term.</summary>
     private ulong _start;
 
-    /// <summary>Bytes of what is not committed yet.</summary>
+    /// <summary>Bytes of uncommitted entries.</summary>
     private long _uncommitted;
 
-    /// <summary>Newest round: appends sent later carry it, and answers to them prove that they were.</summary>
+    /// <summary>The latest read round. Appends carry it, so a reply proves contact after the round began.</summary>
     private ulong _round;
 
     private int _sinceHeartbeat;
@@ -35,8 +33,8 @@ internal sealed class Leading
         _table = new ProgressTable(state);
         _replication = new Replication(state, _table);
         _reads = new ReadRounds(state);
-        _handover = new Handover(state);
-        _farewells = new Farewells(state, _table);
+        _transfer = new Handover(state);
+        _removals = new PendingRemovals(state, _table);
     }
 
     public IReadOnlyList<ReplicationProgress> Members => _table.Members;
@@ -45,7 +43,7 @@ internal sealed class Leading
 
     private int ElectionTicks => _state.Options.ElectionTicks;
 
-    /// <summary>The first entry of the term: what is older is committed with it, and only with it.</summary>
+    /// <summary>Appends the term's no-op entry. Entries of earlier terms are committed only through it.</summary>
     public void Begin()
     {
         _table.Update();
@@ -62,15 +60,15 @@ internal sealed class Leading
         if (heartbeat)
             _sinceHeartbeat = 0;
         _replication.Tick(heartbeat);
-        _handover.Tick();
-        _farewells.Tick();
+        _transfer.Tick();
+        _removals.Tick();
         if (_state.Members.Effective.Voters() > 1)
-            _state.Disk.TryAfter(DiskTrialPeriods * ElectionTicks);
-        if (_state.DiskIsStalled || !_table.HearsQuorum(ElectionTicks))
+            _state.Disk.ProbeIfIdle(DiskProbePeriods * ElectionTicks);
+        if (_state.DiskIsStalled || !_table.HasActiveQuorum(ElectionTicks))
             _state.StepDown();
     }
 
-    /// <summary>Sends what has come together since the last time.</summary>
+    /// <summary>Sends everything that has accumulated since the previous call.</summary>
     public void Send()
     {
         if (_reads.IsRoundDue && HasCommittedInTerm)
@@ -81,7 +79,7 @@ internal sealed class Leading
 
     public ProposeResult Propose(ReadOnlyMemory<byte> command)
     {
-        if (_handover.IsUnderWay)
+        if (_transfer.IsUnderWay)
             return ProposeResult.Transferring;
         if (command.Length > _state.Options.MaxEntryBytes)
             return ProposeResult.TooLarge;
@@ -92,35 +90,35 @@ internal sealed class Leading
         return ProposeResult.Accepted;
     }
 
-    /// <summary>Somebody there waits for the commit of the newest entry.</summary>
+    /// <summary>Records that a caller on that member is waiting for the latest entry to commit.</summary>
     public void AwaitedBy(MemberId member) => _table.Find(member)?.Awaited = _state.Log.Last.Index;
 
     public ProposeResult ChangeMembership(Membership next)
     {
-        if (_handover.IsUnderWay)
+        if (_transfer.IsUnderWay)
             return ProposeResult.Transferring;
         if (_state.Members.HasUncommitted || !HasCommittedInTerm)
             return ProposeResult.ChangeInProgress;
-        if (!next.IsOneStepFrom(_state.Members.Effective) || !PromotesOnlyWhoIsThere(next))
+        if (!next.IsOneStepFrom(_state.Members.Effective) || !PromotesOnlyCaughtUp(next))
             return ProposeResult.NotAllowed;
         Append(EntryKind.Membership, MembershipCodec.Encode(next));
         _state.Members.Append(_state.Log.Last.Index, next);
         _table.Update();
-        _farewells.Begin();
+        _removals.Begin();
         return ProposeResult.Accepted;
     }
 
-    /// <param name="to">none: the voter that is furthest</param>
+    /// <param name="to">none selects the most up-to-date voter</param>
     public ProposeResult Transfer(MemberId to)
     {
-        if (_handover.IsUnderWay)
+        if (_transfer.IsUnderWay)
             return ProposeResult.Transferring;
         if (to == _state.Self)
             return ProposeResult.Accepted;
         var progress = to.IsNone ? _table.BestVoter(ElectionTicks) : _table.FindVoter(to);
         if (progress is null)
             return ProposeResult.NotAllowed;
-        _handover.Begin(progress);
+        _transfer.Begin(progress);
         return ProposeResult.Accepted;
     }
 
@@ -132,8 +130,8 @@ internal sealed class Leading
             return;
         progress.Heard(Math.Min(reply.ReadRound, _round));
         var moved = _replication.OnReply(progress, reply);
-        _handover.Advance();
-        _farewells.OnReply(progress);
+        _transfer.Advance();
+        _removals.OnReply(progress);
         ConfirmReads();
         if (moved)
             Commit();
@@ -150,8 +148,8 @@ internal sealed class Leading
     public void OnDurable() => Commit();
 
     /// <summary>
-    /// First entry to keep when those below <paramref name="wanted"/> could go: those too that a member will need which
-    /// gets a snapshot now or catches up, if they are few.
+    /// The first entry to keep when compacting up to <paramref name="wanted"/>. Also keeps the entries needed by a
+    /// member that is receiving a snapshot or catching up, if they are few.
     /// </summary>
     public ulong KeepFrom(ulong wanted)
     {
@@ -165,21 +163,21 @@ internal sealed class Leading
         _replication.Snapshots.Send(read, bytes, total, membership);
 
     /// <summary>
-    /// A leader that cannot read its own snapshot takes another, of what is applied. When that cannot be read either,
-    /// it cannot bring a member up to date: another may be able to.
+    /// A leader that cannot read its snapshot takes a new one of the applied state. If that is unreadable too, it
+    /// steps down, because another leader may be able to bring the member up to date.
     /// </summary>
     public void OnUnreadable(SnapshotRead read)
     {
         if (_replication.Snapshots.Unreadable(read) || _state.IsSnapshotLost)
             return;
         if (_hasReplacedSnapshot)
-            Abdicate();
+            Resign();
         else
             _state.LoseSnapshot();
         _hasReplacedSnapshot = true;
     }
 
-    /// <summary>Its connection broke, and what was on its way is lost with it.</summary>
+    /// <summary>The connection broke and in-flight appends are lost, so replication returns to probing.</summary>
     public void OnPeerLost(MemberId peer)
     {
         if (_table.Find(peer) is { State: ProgressState.Replicating } progress)
@@ -193,8 +191,8 @@ internal sealed class Leading
     }
 
     /// <summary>
-    /// Counts who has what. Only entries of this term are committed by counting: an older one that a quorum has can
-    /// still be overruled, until one of this term stands behind it.
+    /// Advances the commit index. Only entries of the current term are committed by counting replicas: an older entry
+    /// on a quorum can still be overwritten until an entry of this term is committed after it.
     /// </summary>
     private void Commit()
     {
@@ -204,18 +202,18 @@ internal sealed class Leading
         _uncommitted -= _state.Log.CostBetween(_state.Commit, agreed);
         Invariant.Require(_uncommitted >= 0, "what is committed was counted when it came");
         _state.CommitTo(agreed);
-        if (_farewells.Expects(agreed))
-            _farewells.OnCommitted(++_round);
+        if (_removals.Expects(agreed))
+            _removals.OnCommitted(++_round);
         if (!_state.Members.HasUncommitted && !_state.IsVoter)
-            Abdicate();
+            Resign();
     }
 
-    /// <summary>Leaves after the last news of the commit index; the best of the others stands at once.</summary>
-    private void Abdicate()
+    /// <summary>Sends the final commit index, transfers leadership to the best voter, and steps down.</summary>
+    private void Resign()
     {
         Send();
-        if (_table.BestVoter(ElectionTicks) is { } heir)
-            _state.Outbox.Send(new Message.TimeoutNow(_state.Self, heir.Id, _state.Term));
+        if (_table.BestVoter(ElectionTicks) is { } successor)
+            _state.Outbox.Send(new Message.TimeoutNow(_state.Self, successor.Id, _state.Term));
         _state.StepDown();
     }
 
@@ -225,8 +223,8 @@ internal sealed class Leading
             _reads.Confirm(_table.Agreed(_round, static progress => progress.AnsweredRound));
     }
 
-    /// <summary>A voter that lacks much would only hold up commits: it must be within one append.</summary>
-    private bool PromotesOnlyWhoIsThere(Membership next)
+    /// <summary>A lagging voter would delay commits, so a promoted learner must be within one append.</summary>
+    private bool PromotesOnlyCaughtUp(Membership next)
     {
         foreach (var member in next.Members)
         {

@@ -8,20 +8,20 @@ internal readonly record struct LogEntry(ulong Index, ulong Term, EntryKind Kind
     public LogPosition Position => new(Index, Term);
 }
 
-/// <summary>What the payload is. Stored and sent: numbers never change.</summary>
+/// <summary>The payload type. The numbers are stored and sent, and must never change.</summary>
 internal enum EntryKind : byte
 {
     /// <summary>For the state machine.</summary>
     Command = 1,
 
-    /// <summary>Nothing: a leader's first entry of its term.</summary>
+    /// <summary>The no-op entry with which a leader begins its term.</summary>
     Empty = 2,
 
     /// <summary>The whole new <see cref="Membership"/>.</summary>
     Membership = 3,
 }
 
-/// <summary>A place in the log; two members that have an entry there have the same log up to it.</summary>
+/// <summary>A log position. Two logs with an entry at the same position are identical up to it.</summary>
 /// <param name="Index">0 = before the first entry</param>
 /// <param name="Term">term of the entry at <paramref name="Index"/>; 0 at index 0</param>
 internal readonly record struct LogPosition(ulong Index, ulong Term);

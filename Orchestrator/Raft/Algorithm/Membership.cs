@@ -3,31 +3,29 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Who belongs to the group. Stored and sent whole, in entries of the log and in snapshots.</summary>
+/// <summary>The Raft configuration. It is stored and sent in full, in log entries and snapshots.</summary>
 internal sealed record Membership
 {
-    /// <summary>
-    /// Random; another one after a recovery by force, so that members of before can never be taken for equals.
-    /// </summary>
+    /// <summary>A random ID that changes on forced recovery, so members from before it are never accepted.</summary>
     public required ulong Incarnation { get; init; }
 
-    /// <summary>By id, without repetition.</summary>
+    /// <summary>Sorted by ID, without duplicates.</summary>
     public ImmutableArray<Member> Members { get; init; } = [];
 
-    /// <summary>By id: refused for ever.</summary>
+    /// <summary>Permanently rejected members, sorted by ID.</summary>
     public ImmutableArray<MemberId> Removed { get; init; } = [];
 }
 
-/// <param name="Node">node id of the host; the core does not look at it</param>
-/// <param name="Address">where the others reach it; the core does not look at it</param>
-/// <param name="Votes">false: a learner, which gets the log and counts for nothing</param>
+/// <param name="Node">the host's node ID; opaque to the core</param>
+/// <param name="Address">the address for peers; opaque to the core</param>
+/// <param name="Votes">false for a learner, which receives the log but does not count towards a quorum</param>
 internal sealed record Member(MemberId Id, string Node, string Address, bool Votes);
 
 /// <summary>
-/// Who a member of the group is. Given once, at random, to each membership: a host that leaves and comes back, or loses
-/// its disk, is another member.
+/// A Raft member's ID, assigned randomly when it joins. A host that leaves and rejoins, or loses its disk, gets a new
+/// one.
 /// </summary>
-/// <param name="Value">0 = nobody</param>
+/// <param name="Value">0 = none</param>
 internal readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 {
     public static MemberId None { get; }
@@ -41,8 +39,8 @@ internal readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 }
 
 /// <summary>
-/// Questions to a membership, and the steps from one to the next. A step changes at most one voter, so that any quorum
-/// of before and any quorum of after have a member in common.
+/// Membership queries and single-server changes. A change affects at most one voter, so any quorum of the old
+/// membership overlaps any quorum of the new one.
 /// </summary>
 internal static class MembershipChange
 {
@@ -68,11 +66,11 @@ internal static class MembershipChange
         return voters;
     }
 
-    /// <summary>How many voters must agree. 1 also when nobody votes, so that nothing is agreed by nobody.</summary>
+    /// <summary>The number of voters that must agree. It is 1 without voters, so nothing can commit.</summary>
     public static int Quorum(this Membership membership) => (membership.Voters() / 2) + 1;
 
-    /// <summary>Takes in a host that gets the log and does not vote yet.</summary>
-    /// <exception cref="InvariantException">it is a member, or was one</exception>
+    /// <summary>Adds a learner.</summary>
+    /// <exception cref="InvariantException">the ID belongs to a current or removed member</exception>
     public static Membership Add(this Membership membership, MemberId id, string node, string address)
     {
         Invariant.Require(membership.Find(id) is null, "a member is added once");
@@ -94,7 +92,7 @@ internal static class MembershipChange
     public static Membership WithAddress(this Membership membership, MemberId id, string address) =>
         membership.Replace(id, member => member with { Address = address });
 
-    /// <summary>The member is refused for ever.</summary>
+    /// <summary>Removes the member permanently.</summary>
     /// <exception cref="InvariantException">no such member</exception>
     public static Membership Remove(this Membership membership, MemberId id)
     {
@@ -107,10 +105,8 @@ internal static class MembershipChange
         };
     }
 
-    /// <summary>
-    /// Everybody of either: who has to be heard and reached as long as the step between them may be undone.
-    /// </summary>
-    /// <param name="before">who is removed there is removed for ever</param>
+    /// <summary>The union of both memberships: the peers to stay connected to while a change can be undone.</summary>
+    /// <param name="before">supplies the removed IDs, because only its removals are final</param>
     public static Membership With(this Membership membership, Membership before) => membership with
     {
         Members = Sorted(
@@ -142,7 +138,7 @@ internal static class MembershipChange
         };
     }
 
-    /// <summary>Ids are there, in order and without repetition, and nobody is both a member and removed.</summary>
+    /// <summary>IDs are non-zero, sorted and unique, and none is both a member and removed.</summary>
     public static bool IsWellFormed(this Membership membership)
     {
         for (var i = 0; i < membership.Members.Length; i++)

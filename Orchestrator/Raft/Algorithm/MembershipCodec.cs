@@ -10,7 +10,7 @@ namespace Orchestrator.Raft.Algorithm;
 internal static class MembershipCodec
 {
     private const byte Version = 1;
-    private const int LeastMemberBytes = 8 + 1 + 2 + 2;
+    private const int MinMemberBytes = 8 + 1 + 2 + 2;
 
     private static readonly UTF8Encoding Text = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
@@ -68,7 +68,7 @@ internal static class MembershipCodec
         writer.Write(bytes);
     }
 
-    /// <summary>Reads zeros once something did not fit; the end is then never reached.</summary>
+    /// <summary>After a failed read, returns zeros and never reports the end.</summary>
     private ref struct FieldReader(ReadOnlySpan<byte> bytes)
     {
         private ReadOnlySpan<byte> _rest = bytes;
@@ -83,7 +83,7 @@ internal static class MembershipCodec
         public ImmutableArray<Member> Members()
         {
             var members = ImmutableArray.CreateBuilder<Member>();
-            for (var left = Count(LeastMemberBytes); left > 0 && !_failed; left--)
+            for (var left = Count(MinMemberBytes); left > 0 && !_failed; left--)
             {
                 var id = new MemberId(UInt64());
                 var votes = Byte();
@@ -101,7 +101,7 @@ internal static class MembershipCodec
             return ids.ToImmutable();
         }
 
-        /// <param name="least">bytes that one of them has at least: a larger count cannot be true</param>
+        /// <param name="least">the minimum item size in bytes, used to reject impossible counts</param>
         private int Count(int least)
         {
             var count = Take(4) is { Length: 4 } taken ? BinaryPrimitives.ReadInt32LittleEndian(taken) : 0;

@@ -1,8 +1,8 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
-/// The membership that counts: the newest one in the log, committed or not; and the one to go back to when that entry
-/// is cut.
+/// Tracks the effective membership, which is the latest in the log whether committed or not, and the earlier ones to
+/// revert to if the log is truncated.
 /// </summary>
 internal sealed class MembershipHistory
 {
@@ -13,14 +13,14 @@ internal sealed class MembershipHistory
     public Membership Effective => _known[^1].Membership;
 
     /// <summary>
-    /// The one before <see cref="Effective"/> while that may still be undone, else the same. It is committed, known or
-    /// not: after a restart <see cref="Committed"/> can be much older.
+    /// The predecessor of <see cref="Effective"/> while that can be undone, else the same. It is always committed,
+    /// even if this member does not know that yet: after a restart, <see cref="Committed"/> can be much older.
     /// </summary>
     public Membership Previous => _known[^Math.Min(2, _known.Count)].Membership;
 
     public Membership Committed => _known[0].Membership;
 
-    /// <summary>Of the entry that made <see cref="Effective"/>.</summary>
+    /// <summary>The log index of <see cref="Effective"/>.</summary>
     public ulong EffectiveIndex => _known[^1].Index;
 
     public bool HasUncommitted => _known.Count > 1;
@@ -31,7 +31,7 @@ internal sealed class MembershipHistory
 
     public void Append(ulong index, Membership membership) => _known.Add((index, membership));
 
-    /// <summary>The log was cut: entries from <paramref name="index"/> on are gone.</summary>
+    /// <summary>The log was truncated from <paramref name="index"/> on.</summary>
     public void Cut(ulong index)
     {
         while (_known.Count > 1 && _known[^1].Index >= index)
@@ -44,7 +44,7 @@ internal sealed class MembershipHistory
             _known.RemoveAt(0);
     }
 
-    /// <summary>A snapshot took the place of the log.</summary>
+    /// <summary>Resets the history after a snapshot replaced the log.</summary>
     public void Restart(ulong index, Membership membership)
     {
         _known.Clear();

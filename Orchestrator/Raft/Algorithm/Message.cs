@@ -1,56 +1,52 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>What members say to each other. Any of them may be lost, late, doubled or out of order.</summary>
-/// <param name="From">whose message it is</param>
-/// <param name="To">for whom</param>
-/// <param name="Term">the sender's term; of a pre-vote and its granting answer: the term that is asked for</param>
+/// <summary>A Raft message. Any message may be lost, delayed, duplicated or reordered.</summary>
+/// <param name="Term">the sender's term; for a pre-vote and a granted pre-vote reply, the proposed term</param>
 internal abstract record Message(MemberId From, MemberId To, ulong Term)
 {
-    /// <summary>
-    /// A removed member may still say it: that it has heard of it; a leader that removed itself names its heir.
-    /// </summary>
-    public bool MayBeFarewell() => this is AppendReply or TimeoutNow;
+    /// <summary>Allowed from a removed member: acknowledging its removal, or transferring leadership.</summary>
+    public bool IsAllowedAfterRemoval() => this is AppendReply or TimeoutNow;
 
-    /// <summary>Would you vote for me? Nothing is bound by the answer.</summary>
+    /// <summary>Checks whether the receiver would grant a vote. The reply is not binding.</summary>
     /// <param name="Last">end of the candidate's log</param>
     internal sealed record PreVote(MemberId From, MemberId To, ulong Term, LogPosition Last) : Message(From, To, Term);
 
     internal sealed record PreVoteReply(MemberId From, MemberId To, ulong Term, bool Granted) : Message(From, To, Term);
 
-    /// <param name="IsTransfer">the leader asked for it: its presence is no reason to refuse</param>
+    /// <param name="IsTransfer">part of a leadership transfer, so an active leader is no reason to reject it</param>
     internal sealed record Vote(MemberId From, MemberId To, ulong Term, LogPosition Last, bool IsTransfer)
         : Message(From, To, Term);
 
     internal sealed record VoteReply(MemberId From, MemberId To, ulong Term, bool Granted) : Message(From, To, Term);
 
-    /// <summary>Entries behind a common place; without entries: a heartbeat or news of the commit index.</summary>
-    /// <param name="Previous">where the entries join</param>
-    /// <param name="Commit">the leader's commit index; the receiver takes what it is sure to share</param>
-    /// <param name="ReadRound">echoed by the answer; rounds only grow within a term</param>
+    /// <summary>AppendEntries. Without entries, it is a heartbeat or a commit index update.</summary>
+    /// <param name="Previous">the position just before the entries</param>
+    /// <param name="Commit">the leader's commit index; the receiver caps it at its last matching entry</param>
+    /// <param name="ReadRound">echoed in the reply; never decreases within a term</param>
     internal sealed record Append(
         MemberId From, MemberId To, ulong Term, LogPosition Previous, ImmutableArray<LogEntry> Entries, ulong Commit,
         ulong ReadRound) : Message(From, To, Term)
     {
         /// <summary>
-        /// What the receiver has acknowledged as durable in this term; a receiver whose log ends before has lost data.
+        /// The index that the receiver acknowledged as durable in this term. A shorter log means that it lost data.
         /// </summary>
         public ulong Acknowledged { get; init; }
     }
 
     /// <param name="Accepted">false: <see cref="Append.Previous"/> is not in the log</param>
-    /// <param name="Match">accepted: what is durable here and the same as the leader's; refused: a place from where the
-    /// leader may try again, found by skipping a term at a time</param>
+    /// <param name="Match">if accepted, the last durable position that matches the leader's log; if rejected, a hint
+    /// where to retry, found by skipping whole terms</param>
     internal sealed record AppendReply(
         MemberId From, MemberId To, ulong Term, bool Accepted, LogPosition Match, ulong ReadRound)
         : Message(From, To, Term)
     {
-        /// <summary>Of a refusal: the index that was refused, so that a late answer can be told.</summary>
+        /// <summary>The rejected index, which lets the leader detect a stale rejection.</summary>
         public ulong Refused { get; init; }
     }
 
-    /// <summary>A piece of a snapshot, for a member whose next entry is not kept any more.</summary>
-    /// <param name="Position">what the snapshot stands for</param>
-    /// <param name="Offset">of the piece, in bytes</param>
+    /// <summary>InstallSnapshot: one chunk, for a member whose next entry has been compacted.</summary>
+    /// <param name="Position">the last entry that the snapshot includes</param>
+    /// <param name="Offset">the chunk's offset in bytes</param>
     /// <param name="Total">bytes of the whole snapshot</param>
     internal sealed record SnapshotChunk(
         MemberId From, MemberId To, ulong Term, LogPosition Position, long Offset, long Total,
@@ -59,28 +55,27 @@ internal abstract record Message(MemberId From, MemberId To, ulong Term)
         /// <summary>The members as of <see cref="Position"/>.</summary>
         public required Membership Membership { get; init; }
 
-        /// <summary>The whole is there with this piece.</summary>
         public bool IsLast => Offset + Bytes.Length == Total;
     }
 
-    /// <param name="Next">how many bytes of that snapshot are durable here: where to go on</param>
-    /// <param name="Installed">the whole is in place; the log goes on behind it</param>
+    /// <param name="Next">the number of durable snapshot bytes, which is the offset to send next</param>
+    /// <param name="Installed">the snapshot is installed, and replication continues after it</param>
     internal sealed record SnapshotReply(
         MemberId From, MemberId To, ulong Term, LogPosition Position, long Next, bool Installed)
         : Message(From, To, Term);
 
-    /// <summary>The leader gives its office to the receiver, whose log is complete.</summary>
+    /// <summary>Transfers leadership to the receiver, whose log is up to date.</summary>
     internal sealed record TimeoutNow(MemberId From, MemberId To, ulong Term) : Message(From, To, Term);
 
-    /// <summary>A command that a follower passes on; what became of it shows in the log.</summary>
+    /// <summary>A proposal that a follower forwards to the leader. Its outcome appears in the log.</summary>
     internal sealed record Forward(MemberId From, MemberId To, ulong Term, ReadOnlyMemory<byte> Command)
         : Message(From, To, Term)
     {
-        /// <summary>Chosen by the sender, to know a <see cref="ForwardRefused"/>.</summary>
+        /// <summary>Chosen by the sender to correlate a <see cref="ForwardRefused"/>.</summary>
         public ulong Ticket { get; init; }
     }
 
-    /// <summary>The command was not taken; it is not in the log.</summary>
+    /// <summary>The command was rejected and is not in the log.</summary>
     internal sealed record ForwardRefused(MemberId From, MemberId To, ulong Term, ulong Ticket, ProposeResult Why)
         : Message(From, To, Term);
 
@@ -88,18 +83,18 @@ internal abstract record Message(MemberId From, MemberId To, ulong Term)
     /// <param name="Ticket">chosen by the sender, echoed; never used twice</param>
     internal sealed record ReadIndex(MemberId From, MemberId To, ulong Term, ulong Ticket) : Message(From, To, Term);
 
-    /// <param name="Index">0: refused, the receiver of the question does not lead (any more)</param>
+    /// <param name="Index">0 if rejected: the receiver of the request is not, or no longer, the leader</param>
     internal sealed record ReadIndexReply(MemberId From, MemberId To, ulong Term, ulong Ticket, ulong Index)
         : Message(From, To, Term);
 }
 
-/// <summary>What became of a wish to add to the log. Sent: numbers never change.</summary>
+/// <summary>The result of a proposal. The numbers are sent to peers and must never change.</summary>
 internal enum ProposeResult
 {
-    /// <summary>It is in the leader's log; it counts when it comes out as committed.</summary>
+    /// <summary>Appended to the leader's log. It takes effect only once committed.</summary>
     Accepted = 0,
 
-    /// <summary>This member does not lead and knows nobody who does.</summary>
+    /// <summary>This member is not the leader and knows of none.</summary>
     NoLeader = 1,
 
     /// <summary>More than <see cref="RaftOptions.MaxEntryBytes"/>.</summary>
@@ -108,7 +103,7 @@ internal enum ProposeResult
     /// <summary>Too many bytes wait for a quorum.</summary>
     Overloaded = 3,
 
-    /// <summary>The leader is giving its office to another: ask again.</summary>
+    /// <summary>A leadership transfer is in progress; retry.</summary>
     Transferring = 4,
 
     /// <summary>Membership only: another change is under way, or nothing of the leader's term is committed.</summary>

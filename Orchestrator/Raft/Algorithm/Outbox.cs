@@ -3,8 +3,8 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>Everything that goes out with the next <see cref="Ready"/>.</summary>
 internal sealed class Outbox
 {
-    /// <summary>Messages that wait for the disk; it hangs when there are more, and the peers ask again.</summary>
-    private const int MostHeld = 1024;
+    /// <summary>More messages waiting for a flush mean a stalled disk. They are dropped, and peers retry.</summary>
+    private const int MaxHeld = 1024;
 
     private readonly List<Message> _messages = [];
     private readonly List<Message> _held = [];
@@ -14,22 +14,22 @@ internal sealed class Outbox
     private bool _holds;
     private bool _wantsSnapshot;
 
-    /// <summary>Sends what binds this member: not before its term and vote are durable.</summary>
+    /// <summary>Sends a message once this member's term and vote are durable.</summary>
     public void Send(Message message)
     {
         if (!_holds)
             _messages.Add(message);
-        else if (_held.Count < MostHeld)
+        else if (_held.Count < MaxHeld)
             _held.Add(message);
     }
 
-    /// <summary>Sends what binds nobody.</summary>
-    public void SendFreely(Message message) => _messages.Add(message);
+    /// <summary>Sends a non-binding message without waiting for a flush.</summary>
+    public void SendImmediately(Message message) => _messages.Add(message);
 
-    /// <summary>The vote changed: what is sent from now on waits for it.</summary>
+    /// <summary>Holds later messages until the changed vote is durable.</summary>
     public void Hold() => _holds = true;
 
-    /// <summary>The term changed: what was said in the one before is of no use any more.</summary>
+    /// <summary>Discards the previous term's messages, and holds new ones until the term is durable.</summary>
     public void StartTerm()
     {
         _messages.Clear();
@@ -50,7 +50,7 @@ internal sealed class Outbox
 
     public void Ask(SnapshotRead read) => _snapshotReads.Add(read);
 
-    public void AskForSnapshot() => _wantsSnapshot = true;
+    public void RequestSnapshot() => _wantsSnapshot = true;
 
     public void Refuse(RefusedForward forward) => _refused.Add(forward);
 
@@ -65,10 +65,10 @@ internal sealed class Outbox
         WantsSnapshot = Take(ref _wantsSnapshot),
     };
 
-    private static bool Take(ref bool wish)
+    private static bool Take(ref bool flag)
     {
-        var taken = wish;
-        wish = false;
+        var taken = flag;
+        flag = false;
         return taken;
     }
 

@@ -1,13 +1,13 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>The other members as a leader sees them, and what a quorum of voters has.</summary>
+/// <summary>The leader's replication progress for each peer, and quorum calculations over it.</summary>
 internal sealed class ProgressTable(RaftState state)
 {
     private readonly List<ReplicationProgress> _members = [];
     private ReplicationProgress[] _voters = [];
     private bool _selfVotes;
 
-    /// <summary>All others that are sent to, learners and those about to go too.</summary>
+    /// <summary>All peers, including learners and members that are being removed.</summary>
     public IReadOnlyList<ReplicationProgress> Members => _members;
 
     public ReplicationProgress? Find(MemberId id)
@@ -20,7 +20,7 @@ internal sealed class ProgressTable(RaftState state)
         return null;
     }
 
-    /// <summary>The membership changed: new members are tried at the end of the log; all wait for its commit.</summary>
+    /// <summary>After a membership change: probes new members at the log's end. All peers await its commit.</summary>
     public void Update()
     {
         var membership = state.Members.Effective;
@@ -35,12 +35,12 @@ internal sealed class ProgressTable(RaftState state)
         _voters = [.. _members.Where(progress => membership.IsVoter(progress.Id))];
     }
 
-    /// <summary>A removed member that knows it, or cannot be reached, gets nothing any more.</summary>
+    /// <summary>Stops replicating to a removed member that has seen its removal or is unreachable.</summary>
     public void Drop(ReplicationProgress progress) => _members.Remove(progress);
 
     /// <summary>The largest number that a quorum of voters has reached.</summary>
-    /// <param name="own">what this member has reached</param>
-    /// <param name="of">what another has</param>
+    /// <param name="own">this member's value</param>
+    /// <param name="of">selects a peer's value</param>
     public ulong Agreed(ulong own, Func<ReplicationProgress, ulong> of)
     {
         var count = _voters.Length + (_selfVotes ? 1 : 0);
@@ -52,11 +52,11 @@ internal sealed class ProgressTable(RaftState state)
         return Quorum.Agreed(reached);
     }
 
-    /// <summary>A quorum was heard of within so many ticks.</summary>
-    public bool HearsQuorum(int ticks) =>
+    /// <summary>CheckQuorum: whether a quorum responded within this many ticks.</summary>
+    public bool HasActiveQuorum(int ticks) =>
         Agreed(1, progress => progress.Silent < ticks ? 1UL : 0) == 1;
 
-    /// <summary>The voter that is furthest, of those heard of lately.</summary>
+    /// <summary>The most up-to-date of the recently active voters.</summary>
     public ReplicationProgress? BestVoter(int ticks) =>
         _voters.Where(progress => progress.Silent < ticks).MaxBy(progress => progress.Match);
 

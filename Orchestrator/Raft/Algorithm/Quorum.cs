@@ -1,10 +1,9 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>What a majority has.</summary>
 internal static class Quorum
 {
     /// <summary>The largest number that a majority has reached.</summary>
-    /// <param name="reached">one a voter, in any order; sorted by this</param>
+    /// <param name="reached">one value per voter; sorted in place</param>
     public static ulong Agreed(Span<ulong> reached)
     {
         if (reached.IsEmpty)

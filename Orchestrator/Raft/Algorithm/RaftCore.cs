@@ -3,16 +3,16 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
-/// One member of a Raft group, as a function of what it is told: it changes only inside these calls, and what it wants
-/// done comes out of <see cref="TakeReady"/>. Called by one loop only.
+/// One Raft member as a deterministic state machine. Its state changes only in these calls, and it returns the I/O to
+/// perform from <see cref="TakeReady"/>. Called from a single loop only.
 /// </summary>
 internal sealed class RaftCore
 {
     /// <summary>
-    /// A message raises the term by no more than this, which no group can be ahead by in earnest; a member that is
-    /// further behind follows in steps. So nobody can use up all terms with one message.
+    /// The most that one message can raise the term, so that a single message cannot exhaust all terms. No real group
+    /// is this far ahead; a member further behind catches up in steps.
     /// </summary>
-    private const ulong MostTermsAtOnce = uint.MaxValue;
+    private const ulong MaxTermJump = uint.MaxValue;
 
     private readonly RaftState _state;
     private readonly Election _election;
@@ -33,7 +33,7 @@ internal sealed class RaftCore
 
     public RaftRole Role => _state.Role;
 
-    /// <summary>Who leads this term, as far as is known; none when nobody was heard of for too long.</summary>
+    /// <summary>The known leader of this term; none after an election timeout.</summary>
     public MemberId Leader => _state.Leader;
 
     public ulong Term => _state.Term;
@@ -42,18 +42,18 @@ internal sealed class RaftCore
     public LogPosition LastPosition => _state.Log.Last;
     public ulong DurableIndex => _state.Log.Durable;
 
-    /// <summary>The newest in the log, which counts from when it is there.</summary>
+    /// <summary>The latest membership in the log. It takes effect when appended.</summary>
     public Membership Membership => _state.Members.Effective;
 
     public Membership CommittedMembership => _state.Members.Committed;
 
-    /// <summary>The one that counts again if <see cref="Membership"/> is undone; the same when it cannot be.</summary>
+    /// <summary>The membership to revert to if <see cref="Membership"/> is undone; the same if it cannot be.</summary>
     public Membership PreviousMembership => _state.Members.Previous;
 
-    /// <summary>Not null: this member forgot what it acknowledged, and takes part in nothing.</summary>
+    /// <summary>Set if this member lost entries that it had acknowledged. It then stops participating.</summary>
     public string? LostData => _state.LostData;
 
-    /// <summary>What this leader knows of the others; empty at anybody else.</summary>
+    /// <summary>The replication progress of the peers; empty unless this member is the leader.</summary>
     public ImmutableArray<MemberProgress> Progress => _state.Leading is not { } leading
         ? []
         :
@@ -74,17 +74,17 @@ internal sealed class RaftCore
             _election.Tick();
     }
 
-    /// <summary>A message came. Stale, doubled or unexpected ones have no effect.</summary>
+    /// <summary>Handles a message. Stale, duplicate or unexpected messages have no effect.</summary>
     public void Step(Message message)
     {
         if (_state.LostData is not null || !_senders.IsHeard(message))
             return;
         if (message.Term < _state.Term)
-            AnswerOldTerm(message);
+            RejectStaleTerm(message);
         else if (message.Term == _state.Term || KeepsTerm(message))
             Dispatch(message);
-        else if (message.Term - _state.Term > MostTermsAtOnce)
-            _state.EnterTerm(_state.Term + MostTermsAtOnce);
+        else if (message.Term - _state.Term > MaxTermJump)
+            _state.EnterTerm(_state.Term + MaxTermJump);
         else if (!_election.Ignores(message))
         {
             _state.EnterTerm(message.Term);
@@ -92,12 +92,12 @@ internal sealed class RaftCore
         }
     }
 
-    /// <summary>Appends to the leader's log. What becomes of it shows in <see cref="Ready.Committed"/>.</summary>
+    /// <summary>Appends to the leader's log. The outcome appears in <see cref="Ready.Committed"/>.</summary>
     public ProposeResult Propose(ReadOnlyMemory<byte> command) =>
         _state.Leading?.Propose(command) ?? ProposeResult.NoLeader;
 
-    /// <summary>As <see cref="Propose"/>, at any member: a follower passes the command on.</summary>
-    /// <param name="ticket">comes back in <see cref="Ready.Refused"/> when the leader does not take it</param>
+    /// <summary>Like <see cref="Propose"/>, but a follower forwards the command to the leader.</summary>
+    /// <param name="ticket">returned in <see cref="Ready.Refused"/> if the leader rejects the command</param>
     public ProposeResult Forward(ReadOnlyMemory<byte> command, ulong ticket)
     {
         if (_state.Leading is { } leading)
@@ -111,16 +111,16 @@ internal sealed class RaftCore
         return ProposeResult.Accepted;
     }
 
-    /// <summary>At the leader: the next membership, one step from the present one.</summary>
+    /// <summary>Leader only: proposes a membership that differs from the current one by a single change.</summary>
     public ProposeResult ChangeMembership(Membership next) =>
         _state.Leading?.ChangeMembership(next) ?? ProposeResult.NoLeader;
 
-    /// <summary>At the leader: gives its office away, or goes on when that takes longer than an election.</summary>
-    /// <param name="to">none: the voter that is furthest</param>
+    /// <summary>Leader only. The transfer is abandoned after an election timeout.</summary>
+    /// <param name="to">none selects the most up-to-date voter</param>
     public ProposeResult TransferLeadership(MemberId to) =>
         _state.Leading?.Transfer(to) ?? ProposeResult.NoLeader;
 
-    /// <summary>Asks how far the state must be to be read. Answered once, in <see cref="Ready.Reads"/>.</summary>
+    /// <summary>Requests a read index. The result appears exactly once in <see cref="Ready.Reads"/>.</summary>
     /// <param name="ticket">never used before</param>
     public void Read(ulong ticket)
     {
@@ -130,7 +130,7 @@ internal sealed class RaftCore
             _state.Asked.Ask(ticket);
     }
 
-    /// <summary>What is to be done now; ask again until it is empty.</summary>
+    /// <summary>Returns the pending work. Call repeatedly until the result is empty.</summary>
     public Ready TakeReady()
     {
         _state.Leading?.Send();
@@ -138,7 +138,7 @@ internal sealed class RaftCore
         return _state.Outbox.Drain(_state.Disk.Take(mayInstall: _state.IsAllApplied), committed);
     }
 
-    /// <summary>That very write is durable; a snapshot in it is in place and its state restored.</summary>
+    /// <summary>Reports that the write is durable, and that any snapshot in it is installed and restored.</summary>
     public void Flushed(Flush flush)
     {
         _state.Disk.Complete(flush);
@@ -147,13 +147,13 @@ internal sealed class RaftCore
         if (_state.Disk.IsBound)
         {
             _state.Outbox.Release();
-            _election.OnBound();
+            _election.OnHardStateDurable();
         }
         _following.OnDurable();
         _state.Leading?.OnDurable();
     }
 
-    /// <summary>The state has everything up to <paramref name="index"/>.</summary>
+    /// <summary>Reports that the state machine has applied all entries up to <paramref name="index"/>.</summary>
     public void Applied(ulong index) => _state.SetApplied(index);
 
     /// <summary>The entries after an index that is applied, committed or not.</summary>
@@ -161,8 +161,8 @@ internal sealed class RaftCore
         _state.Log.Slice(index + 1, _state.Log.Last.Index, int.MaxValue, int.MaxValue);
 
     /// <summary>A snapshot of this member's own state is durable.</summary>
-    /// <param name="position">what it stands for: applied</param>
-    /// <param name="keepFrom">entries below are not wanted in memory any more, if the snapshot has them</param>
+    /// <param name="position">the last entry that it includes, which must be applied</param>
+    /// <param name="keepFrom">earlier entries may be dropped from memory if the snapshot includes them</param>
     public void SnapshotTaken(LogPosition position, Membership membership, ulong keepFrom)
     {
         Invariant.Require(membership.IsWellFormed(), "a snapshot has the members of its position");
@@ -175,7 +175,7 @@ internal sealed class RaftCore
     public void SendChunk(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership) =>
         _state.Leading?.SendChunk(read, bytes, total, membership);
 
-    /// <summary>The snapshot that was asked for is gone or damaged. See <see cref="Ready.WantsSnapshot"/>.</summary>
+    /// <summary>The requested snapshot is missing or corrupt. See <see cref="Ready.WantsSnapshot"/>.</summary>
     public void SnapshotUnreadable(SnapshotRead read) => _state.Leading?.OnUnreadable(read);
 
     /// <summary>The connection to a peer broke: a hint that it may be gone, never a proof.</summary>
@@ -186,73 +186,73 @@ internal sealed class RaftCore
             _state.Timer.Shorten();
     }
 
-    /// <summary>Questions before a vote, and their granting answers, name a term that nobody is in yet.</summary>
+    /// <summary>Pre-votes and granted pre-vote replies carry a future term, which must not be adopted.</summary>
     private static bool KeepsTerm(Message message) =>
         message is Message.PreVote or Message.PreVoteReply { Granted: true };
 
-    /// <summary>The sender is told the newer term, whatever it wanted: so it can catch up.</summary>
-    private void AnswerOldTerm(Message message)
+    /// <summary>Rejects a stale request with the current term, so that its sender can catch up.</summary>
+    private void RejectStaleTerm(Message message)
     {
         var (self, to, term) = (_state.Self, message.From, _state.Term);
-        Message? answer = message switch
+        Message? rejection = message switch
         {
             Message.PreVote => new Message.PreVoteReply(self, to, term, Granted: false),
             Message.Vote => new Message.VoteReply(self, to, term, Granted: false),
             Message.Append or Message.SnapshotChunk =>
                 new Message.AppendReply(self, to, term, Accepted: false, default, ReadRound: 0),
-            Message.ReadIndex ask => new Message.ReadIndexReply(self, to, term, ask.Ticket, Index: 0),
-            Message.Forward ask => new Message.ForwardRefused(self, to, term, ask.Ticket, ProposeResult.NoLeader),
+            Message.ReadIndex req => new Message.ReadIndexReply(self, to, term, req.Ticket, Index: 0),
+            Message.Forward req => new Message.ForwardRefused(self, to, term, req.Ticket, ProposeResult.NoLeader),
             _ => null,
         };
-        if (answer is not null)
-            _state.Outbox.Send(answer);
+        if (rejection is not null)
+            _state.Outbox.Send(rejection);
     }
 
     private void Dispatch(Message message)
     {
         switch (message)
         {
-            case Message.PreVote ask: _election.OnPreVote(ask); break;
+            case Message.PreVote req: _election.OnPreVote(req); break;
             case Message.PreVoteReply reply: _election.OnPreVoteReply(reply); break;
-            case Message.Vote ask: _election.OnVote(ask); break;
+            case Message.Vote req: _election.OnVote(req); break;
             case Message.VoteReply reply: _election.OnVoteReply(reply); break;
             case Message.TimeoutNow now: _election.OnTimeoutNow(now); break;
             case Message.Append append when MayLead(append.From): _following.OnAppend(append); break;
             case Message.SnapshotChunk chunk when MayLead(chunk.From): _intake.OnChunk(chunk); break;
             case Message.AppendReply reply: _state.Leading?.OnAppendReply(reply); break;
             case Message.SnapshotReply reply: _state.Leading?.OnSnapshotReply(reply); break;
-            case Message.ReadIndex ask: OnReadIndex(ask); break;
+            case Message.ReadIndex req: OnReadIndex(req); break;
             case Message.ReadIndexReply reply: _state.Asked.OnReply(reply); break;
-            case Message.Forward ask: OnForward(ask); break;
+            case Message.Forward req: OnForward(req); break;
             case Message.ForwardRefused refused:
                 _state.Outbox.Refuse(new RefusedForward(refused.Ticket, refused.Why));
                 break;
         }
     }
 
-    /// <summary>A term has one leader; anybody else who claims to be is not heard.</summary>
+    /// <summary>A term has one leader, so messages from any other claimant are ignored.</summary>
     private bool MayLead(MemberId from) =>
         _state.Role != RaftRole.Leader && (_state.Leader.IsNone || _state.Leader == from);
 
-    private void OnReadIndex(Message.ReadIndex ask)
+    private void OnReadIndex(Message.ReadIndex req)
     {
         if (_state.Leading is { } leading)
-            leading.Read(ask.From, ask.Ticket);
+            leading.Read(req.From, req.Ticket);
         else
             _state.Outbox.Send(
-                new Message.ReadIndexReply(_state.Self, ask.From, _state.Term, ask.Ticket, Index: 0));
+                new Message.ReadIndexReply(_state.Self, req.From, _state.Term, req.Ticket, Index: 0));
     }
 
-    private void OnForward(Message.Forward ask)
+    private void OnForward(Message.Forward req)
     {
-        var result = Propose(ask.Command);
-        _state.Leading?.AwaitedBy(ask.From);
+        var result = Propose(req.Command);
+        _state.Leading?.AwaitedBy(req.From);
         if (result != ProposeResult.Accepted)
-            _state.Outbox.Send(new Message.ForwardRefused(_state.Self, ask.From, _state.Term, ask.Ticket, result));
+            _state.Outbox.Send(new Message.ForwardRefused(_state.Self, req.From, _state.Term, req.Ticket, result));
     }
 }
 
-/// <summary>What a leader knows of a member, for people to look at.</summary>
-/// <param name="Match">durable there up to this index</param>
-/// <param name="IsActive">heard of within the time of an election</param>
+/// <summary>A peer's replication progress, for status output.</summary>
+/// <param name="Match">the highest index that is durable on the peer</param>
+/// <param name="IsActive">the peer responded within the election timeout</param>
 internal readonly record struct MemberProgress(MemberId Id, ulong Match, ProgressState State, bool IsActive);

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
-/// The log in memory, behind a place up to which it was dropped, and how much of it the disk has.
+/// The in-memory log after its compaction point (the base), and how much of it is durable.
 /// Invariants: base ≤ durable ≤ handed ≤ last.
 /// </summary>
 internal sealed class RaftLog
@@ -17,17 +17,14 @@ internal sealed class RaftLog
     /// <summary>Last index that was given to a flush.</summary>
     private ulong _handed;
 
-    /// <summary>
-    /// What the flush under way makes durable; less when the log was cut meanwhile, since other entries may stand there
-    /// by then.
-    /// </summary>
-    private ulong _underWay;
+    /// <summary>The last index of the in-flight flush. Truncation lowers it, as other entries may follow.</summary>
+    private ulong _inFlight;
 
-    /// <summary>The last cut of <see cref="Slice"/>: members that are equally far get the same array.</summary>
+    /// <summary>Caches the last <see cref="Slice"/>, so that peers at the same index share one array.</summary>
     private (ulong From, ulong Last, ImmutableArray<LogEntry> Entries) _recent = (0, 0, []);
 
-    /// <param name="snapshot">everything up to here is in the state</param>
-    /// <param name="entries">durable ones, without gaps; the first at most one behind the snapshot</param>
+    /// <param name="snapshot">the last entry included in the restored state</param>
+    /// <param name="entries">durable and contiguous, starting no later than the snapshot's index plus one</param>
     public RaftLog(LogPosition snapshot, ImmutableArray<LogEntry> entries)
     {
         Base = snapshot;
@@ -39,15 +36,15 @@ internal sealed class RaftLog
                 Append(entry);
         }
         Invariant.Require(Last.Index >= snapshot.Index && Contains(snapshot), "the log joins the snapshot");
-        Durable = _handed = _underWay = Last.Index;
+        Durable = _handed = _inFlight = Last.Index;
     }
 
-    /// <summary>Entries up to here are not kept; its term is known.</summary>
+    /// <summary>The last compacted entry. Only its term is kept.</summary>
     public LogPosition Base { get; private set; }
 
     public LogPosition Last => _entries.Count == 0 ? Base : _entries[^1].Position;
 
-    /// <summary>The disk has this log up to here.</summary>
+    /// <summary>The last durable index.</summary>
     public ulong Durable { get; private set; }
 
     public bool HasUnflushed => _handed < Last.Index;
@@ -55,7 +52,7 @@ internal sealed class RaftLog
     /// <summary>Bytes of an entry as the limits count them.</summary>
     public static int CostOf(int payload) => payload + EntryOverhead;
 
-    /// <returns>null when the entry is dropped or not there yet</returns>
+    /// <returns>null if the entry is compacted or does not exist yet</returns>
     public ulong? TermAt(ulong index)
     {
         if (index == Base.Index)
@@ -78,7 +75,7 @@ internal sealed class RaftLog
         _entries.Add(entry);
     }
 
-    /// <summary>Drops everything from <paramref name="index"/> on, which another leader overruled.</summary>
+    /// <summary>Truncates from <paramref name="index"/> on, after a conflict with a new leader.</summary>
     public void Cut(ulong index)
     {
         Invariant.Require(index > Base.Index, "what is dropped was committed and cannot be cut");
@@ -87,27 +84,27 @@ internal sealed class RaftLog
         _recent = (0, 0, []);
         Durable = Math.Min(Durable, index - 1);
         _handed = Math.Min(_handed, index - 1);
-        _underWay = Math.Min(_underWay, index - 1);
+        _inFlight = Math.Min(_inFlight, index - 1);
     }
 
-    /// <summary>Everything that no flush has had yet.</summary>
+    /// <summary>Returns the entries that have not been passed to a flush yet.</summary>
     public ImmutableArray<LogEntry> TakeUnflushed()
     {
         var first = _handed + 1;
-        _handed = _underWay = Last.Index;
+        _handed = _inFlight = Last.Index;
         return Copy(first, (int)(_handed + 1 - first));
     }
 
-    /// <summary>The flush of what was taken last is done.</summary>
-    public void FlushDone() => Durable = Math.Max(Durable, _underWay);
+    /// <summary>Marks the in-flight flush as complete.</summary>
+    public void FlushDone() => Durable = Math.Max(Durable, _inFlight);
 
-    /// <summary>The log is empty behind a snapshot that was put in place.</summary>
+    /// <summary>Resets the log after a snapshot was installed.</summary>
     public void StartAt(LogPosition snapshot)
     {
         _entries.Clear();
         _recent = (0, 0, []);
         Base = snapshot;
-        Durable = _handed = _underWay = snapshot.Index;
+        Durable = _handed = _inFlight = snapshot.Index;
     }
 
     /// <summary>Forgets the entries below <paramref name="index"/>.</summary>
@@ -134,7 +131,7 @@ internal sealed class RaftLog
         return _recent.Entries;
     }
 
-    /// <summary>Bytes of the entries behind <paramref name="from"/>, up to <paramref name="to"/>.</summary>
+    /// <summary>Bytes of the entries after <paramref name="from"/>, up to <paramref name="to"/>.</summary>
     public long CostBetween(ulong from, ulong to)
     {
         long bytes = 0;
@@ -144,10 +141,10 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// The last place up to <paramref name="place"/>'s index whose term is not newer than its term: where two logs that
-    /// differ at that index may agree again.
+    /// Finds the last entry whose index and term are both at most those of <paramref name="place"/>. Two logs that
+    /// conflict at that index may match there.
     /// </summary>
-    /// <returns>an index; one below the base when it would be dropped</returns>
+    /// <returns>its index; the base index minus one if it has been compacted</returns>
     public ulong LastNotNewer(LogPosition place)
     {
         var low = Base.Index;

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Settings of the core. Times are in ticks; who calls <see cref="RaftCore.Tick"/> says how long.</summary>
+/// <summary>Times are in ticks. The caller of <see cref="RaftCore.Tick"/> defines the tick length.</summary>
 internal sealed record RaftOptions
 {
     public required MemberId Self { get; init; }
@@ -10,27 +10,26 @@ internal sealed record RaftOptions
     /// <summary>For the random part of election timeouts.</summary>
     public required int Seed { get; init; }
 
-    /// <summary>A leader is silent no longer than this.</summary>
     public int HeartbeatTicks { get; init; } = 2;
 
-    /// <summary>A follower waits at least so long, and less than twice as long, before it asks for votes.</summary>
+    /// <summary>The minimum election timeout. The actual timeout is random and less than twice this.</summary>
     public int ElectionTicks { get; init; } = 20;
 
     /// <summary>Bytes of one command.</summary>
     public int MaxEntryBytes { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>An append takes no further entry when it has so many bytes; one entry always fits.</summary>
+    /// <summary>An append takes no more entries once it reaches this size. One entry always fits.</summary>
     public int MaxAppendBytes { get; init; } = 1024 * 1024;
 
     public int MaxAppendEntries { get; init; } = 4096;
 
-    /// <summary>Appends on their way to one member; more wait for answers.</summary>
+    /// <summary>Unacknowledged appends per peer.</summary>
     public int MaxInflightAppends { get; init; } = 64;
 
-    /// <summary>Bytes on their way to one member.</summary>
+    /// <summary>Unacknowledged bytes per peer.</summary>
     public long MaxInflightBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Bytes that the leader takes before a quorum has the first of them.</summary>
+    /// <summary>The leader rejects proposals that would exceed this.</summary>
     public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
 
     public int SnapshotChunkBytes { get; init; } = 1024 * 1024;

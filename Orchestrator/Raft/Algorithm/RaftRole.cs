@@ -2,10 +2,10 @@ namespace Orchestrator.Raft.Algorithm;
 
 internal enum RaftRole
 {
-    /// <summary>Takes the log of a leader, or waits for one. Learners are always this.</summary>
+    /// <summary>Replicates the leader's log, or waits for a leader. Learners always have this role.</summary>
     Follower,
 
-    /// <summary>Asks whether it could win, without raising its term.</summary>
+    /// <summary>Runs a pre-vote, without incrementing its term.</summary>
     PreCandidate,
 
     Candidate,

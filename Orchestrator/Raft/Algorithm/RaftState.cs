@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>What the parts of a <see cref="RaftCore"/> share, and the few ways in which it changes.</summary>
+/// <summary>The state shared by the parts of a <see cref="RaftCore"/>, and its transitions.</summary>
 internal sealed class RaftState
 {
     /// <summary>Last index that was handed out as committed.</summary>
@@ -23,7 +23,7 @@ internal sealed class RaftState
                 Members.Append(entry.Index, MembershipCodec.Decode(entry.Payload.Span));
         }
         Timer = new ElectionTimer(options.ElectionTicks, options.Seed);
-        Asked = new AskedReads(this);
+        Asked = new FollowerReads(this);
     }
 
     public RaftOptions Options { get; }
@@ -33,13 +33,13 @@ internal sealed class RaftState
     public ElectionTimer Timer { get; }
     public Outbox Outbox { get; } = new();
 
-    /// <summary>Reads that a follower asked the leader about.</summary>
-    public AskedReads Asked { get; }
+    /// <summary>A follower's pending ReadIndex requests.</summary>
+    public FollowerReads Asked { get; }
 
     public RaftRole Role { get; private set; }
     public MemberId Leader { get; private set; }
 
-    /// <summary>All that a leader knows; gone with its office.</summary>
+    /// <summary>Leader-only state; null in other roles.</summary>
     public Leading? Leading { get; private set; }
 
     public ulong Commit { get; private set; }
@@ -51,20 +51,20 @@ internal sealed class RaftState
     /// <summary>That snapshot cannot be read, and another is being taken.</summary>
     public bool IsSnapshotLost { get; private set; }
 
-    /// <summary>Not null: this member forgot what it had acknowledged, and takes part in nothing any more.</summary>
+    /// <summary>Set if this member lost entries that it had acknowledged. It then stops participating.</summary>
     public string? LostData { get; private set; }
 
     public MemberId Self => Options.Self;
     public ulong Term => Disk.Current.Term;
     public bool IsVoter => Members.Effective.IsVoter(Self);
 
-    /// <summary>A write takes so long that this member can promise nothing in time.</summary>
+    /// <summary>A write has been in flight for a whole election timeout.</summary>
     public bool DiskIsStalled => Disk.IsStalled(Options.ElectionTicks);
 
-    /// <summary>A newer term is known, its leader not.</summary>
+    /// <summary>Becomes a follower in a higher term whose leader is not known yet.</summary>
     public void EnterTerm(ulong term) => StartTerm(term, MemberId.None, RaftRole.Follower);
 
-    /// <summary>A term of its own, with its own vote.</summary>
+    /// <summary>Increments the term and votes for itself.</summary>
     public void BecomeCandidate()
     {
         StartTerm(Term + 1, Self, RaftRole.Candidate);
@@ -87,7 +87,7 @@ internal sealed class RaftState
         Leading.Begin();
     }
 
-    /// <summary>The leader of this term spoke.</summary>
+    /// <summary>Called on each message from this term's leader.</summary>
     public void Follow(MemberId leader)
     {
         Role = RaftRole.Follower;
@@ -95,15 +95,15 @@ internal sealed class RaftState
         Timer.Restart();
     }
 
-    /// <summary>Gives up the office, in the same term.</summary>
+    /// <summary>Becomes a follower in the same term.</summary>
     public void StepDown()
     {
         Role = RaftRole.Follower;
         SetLeader(MemberId.None);
-        LeaveOffice();
+        EndLeadership();
     }
 
-    /// <summary>Nobody was heard of for too long.</summary>
+    /// <summary>Called on an election timeout when this member cannot campaign.</summary>
     public void ForgetLeader() => SetLeader(MemberId.None);
 
     public void VoteFor(MemberId candidate)
@@ -142,7 +142,7 @@ internal sealed class RaftState
         Applied = Math.Max(Applied, index);
     }
 
-    /// <summary>A snapshot of the leader's took the place of state and log.</summary>
+    /// <summary>A snapshot from the leader has replaced the state and the log.</summary>
     public void Install(Message.SnapshotChunk last)
     {
         (Snapshot, IsSnapshotLost) = (last.Position, false);
@@ -150,7 +150,7 @@ internal sealed class RaftState
         Members.Restart(last.Position.Index, last.Membership);
     }
 
-    /// <param name="keepFrom">first index that is still wanted</param>
+    /// <param name="keepFrom">the first index to keep in memory</param>
     public void SnapshotTaken(LogPosition position, ulong keepFrom)
     {
         if (position.Index < Snapshot.Index || (position.Index == Snapshot.Index && !IsSnapshotLost))
@@ -164,7 +164,7 @@ internal sealed class RaftState
     public void LoseSnapshot()
     {
         IsSnapshotLost = true;
-        Outbox.AskForSnapshot();
+        Outbox.RequestSnapshot();
     }
 
     public void LoseData(string what)
@@ -180,10 +180,10 @@ internal sealed class RaftState
         Outbox.StartTerm();
         Role = role;
         SetLeader(MemberId.None);
-        LeaveOffice();
+        EndLeadership();
     }
 
-    private void LeaveOffice()
+    private void EndLeadership()
     {
         if (Leading is not { } leading)
             return;

@@ -1,48 +1,48 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
-/// Reads at the leader. Each takes the commit index of its round, and is answered when a quorum, asked after that,
-/// still follows.
+/// The leader's side of ReadIndex. A read takes the commit index at the start of its round, and completes when a
+/// quorum has acknowledged that round, which confirms the leadership.
 /// </summary>
 internal sealed class ReadRounds(RaftState state)
 {
     private readonly List<ReadInRound> _waiting = [];
-    private readonly Queue<ReadInRound> _asked = [];
+    private readonly Queue<ReadInRound> _inFlight = [];
 
     /// <summary>One round runs at a time, and later reads share the next. Heartbeats repeat a lost round.</summary>
     public bool IsRoundDue => _waiting.Count > 0 && !IsConfirming;
 
-    public bool IsConfirming => _asked.Count > 0;
+    public bool IsConfirming => _inFlight.Count > 0;
 
     public void Add(MemberId from, ulong ticket)
     {
         var read = new ReadInRound(from, ticket, 0, 0);
-        if (_waiting.Count + _asked.Count < state.Options.MaxPendingReads)
+        if (_waiting.Count + _inFlight.Count < state.Options.MaxPendingReads)
             _waiting.Add(read);
         else
             Answer(read);
     }
 
-    /// <summary>All that wait share one round.</summary>
+    /// <summary>Starts one round for all waiting reads.</summary>
     public void Begin(ulong round)
     {
         foreach (var read in _waiting)
-            _asked.Enqueue(read with { Round = round, Index = state.Commit });
+            _inFlight.Enqueue(read with { Round = round, Index = state.Commit });
         _waiting.Clear();
     }
 
-    /// <summary>A quorum answered a round, and so confirmed those before it too.</summary>
+    /// <summary>A quorum acknowledged this round, which also confirms all earlier rounds.</summary>
     public void Confirm(ulong round)
     {
-        while (_asked.TryPeek(out var read) && read.Round <= round)
-            Answer(_asked.Dequeue());
+        while (_inFlight.TryPeek(out var read) && read.Round <= round)
+            Answer(_inFlight.Dequeue());
     }
 
     public void RefuseAll()
     {
-        foreach (var read in _asked.Concat(_waiting))
+        foreach (var read in _inFlight.Concat(_waiting))
             Answer(read with { Index = 0 });
-        _asked.Clear();
+        _inFlight.Clear();
         _waiting.Clear();
     }
 

@@ -1,37 +1,37 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>All that the core wants done since it was last asked. The parts do not wait for each other.</summary>
+/// <summary>The work that the core has produced since the previous call. The parts are independent.</summary>
 internal sealed record Ready
 {
     /// <summary>
-    /// To be sent at once, in this order for each receiver. What depends on the disk is in here when that is done.
+    /// Send immediately, in order per receiver. Messages that depend on a flush appear only after it has completed.
     /// </summary>
     public ImmutableArray<Message> Messages { get; init; } = [];
 
     /// <summary>
-    /// To be made durable, then told by <see cref="RaftCore.Flushed"/>. Null when there is nothing, or while another
-    /// is under way: there is at most one at a time.
+    /// Write durably, then call <see cref="RaftCore.Flushed"/>. Null if there is nothing to write, or while another
+    /// flush is in flight.
     /// </summary>
     public Flush? Flush { get; init; }
 
     /// <summary>
-    /// Committed and durable here: to be applied in this order, each once. Then <see cref="RaftCore.Applied"/>.
+    /// Committed and locally durable. Apply each once, in order, then call <see cref="RaftCore.Applied"/>.
     /// </summary>
     public ImmutableArray<LogEntry> Committed { get; init; } = [];
 
     /// <summary>Reads that may be answered once the state machine has applied their index.</summary>
     public ImmutableArray<ReadReady> Reads { get; init; } = [];
 
-    /// <summary>Pieces of snapshots that members wait for; read, then <see cref="RaftCore.SendChunk"/>.</summary>
+    /// <summary>Snapshot chunks that peers need. Read each, then call <see cref="RaftCore.SendChunk"/>.</summary>
     public ImmutableArray<SnapshotRead> SnapshotReads { get; init; } = [];
 
     /// <summary>
-    /// The newest snapshot cannot be read: take another now, of what is applied, also at the same index. Then <see
-    /// cref="RaftCore.SnapshotTaken"/>.
+    /// The latest snapshot is unreadable. Take a new one of the applied state, even at the same index, then call
+    /// <see cref="RaftCore.SnapshotTaken"/>.
     /// </summary>
     public bool WantsSnapshot { get; init; }
 
-    /// <summary>Forwarded commands that the leader did not take, by ticket.</summary>
+    /// <summary>Forwarded commands that the leader rejected, by ticket.</summary>
     public ImmutableArray<RefusedForward> Refused { get; init; } = [];
 
     public bool IsEmpty => Messages.IsEmpty && Flush is null && Committed.IsEmpty && Reads.IsEmpty
@@ -39,42 +39,37 @@ internal sealed record Ready
 }
 
 /// <summary>
-/// One write to the disk, in this order: the piece of a snapshot, or the snapshot put in place (the log is then empty
-/// behind it); the hard state; the log cut and the entries appended.
+/// One disk write. Its steps, in order: store the snapshot chunk, or install the snapshot and empty the log; write the
+/// hard state; truncate the log and append the entries.
 /// </summary>
 internal sealed record Flush
 {
-    /// <summary>
-    /// Term and vote; null when unchanged, unless an idle leader tries its disk. One atomic replacement.
-    /// </summary>
+    /// <summary>Term and vote, replaced atomically. Null if unchanged, except for a leader's disk probe.</summary>
     public HardState? HardState { get; init; }
 
-    /// <summary>
-    /// Without gaps. When the first one's index is in the durable log, that log is first cut before it.
-    /// </summary>
+    /// <summary>Contiguous. If the first index already exists in the durable log, truncate from there first.</summary>
     public ImmutableArray<LogEntry> Entries { get; init; } = [];
 
-    /// <summary>A piece of a snapshot from the leader, to be kept beside the log until the whole is there.</summary>
+    /// <summary>A snapshot chunk from the leader, stored beside the log until the snapshot is complete.</summary>
     public Message.SnapshotChunk? Chunk { get; init; }
 
     /// <summary>
-    /// The chunk is the last: verify the whole, put it in place and drop the log; the state machine is restored from it
-    /// before <see cref="RaftCore.Flushed"/> is called.
+    /// The chunk is the last one: verify and install the snapshot, drop the log, and restore the state machine before
+    /// calling <see cref="RaftCore.Flushed"/>.
     /// </summary>
     public bool Installs { get; init; }
 }
 
-/// <summary>What a member must never forget.</summary>
-/// <param name="Vote">whom it voted for in this term</param>
+/// <summary>The Raft state that must be persisted.</summary>
+/// <param name="Vote">the candidate that this member voted for in this term</param>
 internal readonly record struct HardState(ulong Term, MemberId Vote);
 
 /// <param name="Ticket">as given to <see cref="RaftCore.Read"/></param>
-/// <param name="Index">the state is new enough when this is applied; 0: no leader to ask (any more)</param>
+/// <param name="Index">the read may proceed once this index is applied; 0 if no leader confirmed it</param>
 internal readonly record struct ReadReady(ulong Ticket, ulong Index);
 
 /// <param name="To">the member that waits for it</param>
 /// <param name="Offset">in bytes</param>
-/// <param name="MaxBytes">at most so many</param>
 internal readonly record struct SnapshotRead(MemberId To, LogPosition Position, long Offset, int MaxBytes);
 
 internal readonly record struct RefusedForward(ulong Ticket, ProposeResult Why);

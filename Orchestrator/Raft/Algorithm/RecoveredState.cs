@@ -1,27 +1,27 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>What a member finds on its disk when it starts; the beginning of a <see cref="RaftCore"/>.</summary>
+/// <summary>The state read from disk at startup, which initializes a <see cref="RaftCore"/>.</summary>
 internal sealed record RecoveredState
 {
     public HardState HardState { get; init; }
 
-    /// <summary>Of the newest snapshot; default when there is none. The state is restored from it.</summary>
+    /// <summary>The position of the latest snapshot, from which the state is restored; default if none.</summary>
     public LogPosition Snapshot { get; init; }
 
     /// <summary>
-    /// As of <see cref="Snapshot"/>. Without members and with an empty log: a host that waits to be taken in.
+    /// As of <see cref="Snapshot"/>. No members and an empty log mean that the host is waiting to join.
     /// </summary>
     public required Membership Membership { get; init; }
 
-    /// <summary>Without gaps, some of those under the snapshot at most, all behind it. All are durable.</summary>
+    /// <summary>Durable and contiguous: all entries after the snapshot, and possibly some that it includes.</summary>
     public ImmutableArray<LogEntry> Entries { get; init; } = [];
 
-    /// <summary>What a leader had sent of a newer snapshot; default when nothing.</summary>
+    /// <summary>A partially received newer snapshot; default if there is none.</summary>
     public ReceivedPart Received { get; init; }
 }
 
-/// <summary>The beginning of a snapshot, durable and checked.</summary>
-/// <param name="Position">what the snapshot stands for</param>
-/// <param name="Bytes">how many are there</param>
+/// <summary>The durable and verified prefix of a snapshot that is being received.</summary>
+/// <param name="Position">the last entry that the snapshot includes</param>
+/// <param name="Bytes">bytes received so far</param>
 /// <param name="Total">bytes of the whole snapshot</param>
 internal readonly record struct ReceivedPart(LogPosition Position, long Bytes, long Total);

@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Brings the other members' logs to where the leader's is.</summary>
+/// <summary>Replicates the leader's log to its peers.</summary>
 internal sealed class Replication(RaftState state, ProgressTable table)
 {
     public SnapshotSending Snapshots { get; } = new(state, table);
@@ -11,24 +11,24 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         {
             progress.Silent++;
             progress.IsDue |= heartbeat;
-            progress.IsNewsDue = true;
+            progress.IsCommitUpdateDue = true;
             Snapshots.Tick(progress);
         }
     }
 
-    /// <summary>Sends what is missing there, news of the commit index, and questions about reads.</summary>
+    /// <summary>Sends each peer its missing entries, the commit index and the current read round.</summary>
     public void SendAll(ulong round)
     {
         foreach (var progress in table.Members)
             Send(progress, round);
     }
 
-    /// <returns>whether more is durable there than was known</returns>
+    /// <returns>whether the peer's match index advanced</returns>
     public bool OnReply(ReplicationProgress progress, Message.AppendReply reply)
     {
         if (!reply.Accepted)
         {
-            OnRefusal(progress, reply);
+            OnRejection(progress, reply);
             return false;
         }
         if (!state.Log.Contains(reply.Match) && reply.Match.Index >= state.Log.Base.Index)
@@ -44,7 +44,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
 
     private void Send(ReplicationProgress progress, ulong round)
     {
-        // What it lacks was dropped meanwhile: without a place to join, nothing that is sent could be refused.
+        // The entries that the peer needs were compacted, so no append can be checked against its log.
         if (progress.State != ProgressState.Snapshot && state.Log.TermAt(progress.Next - 1) is null)
             progress.NeedSnapshot();
         if (progress.State == ProgressState.Probing && !progress.ProbeSent)
@@ -52,19 +52,19 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         while (progress.State == ProgressState.Replicating && progress.Next <= state.Log.Last.Index
             && progress.HasRoom(state.Options))
             SendEntries(progress, round);
-        if (progress.IsDue || progress.SentRound < round || IsOwedNews(progress))
+        if (progress.IsDue || progress.SentRound < round || NeedsCommitUpdate(progress))
             SendAppend(progress, [], round);
         if (progress.State == ProgressState.Snapshot)
             Snapshots.Feed(progress);
     }
 
     /// <summary>
-    /// News of the commit index goes with the next entries. Alone it goes to a member where somebody waits for it, and
-    /// to the others once a tick: each such message costs both sides as much as an entry.
+    /// The commit index normally travels with the next entries. A separate update costs as much as an entry, so it is
+    /// sent immediately only to a peer with a waiting caller, and to the others once per tick.
     /// </summary>
-    private bool IsOwedNews(ReplicationProgress progress) =>
+    private bool NeedsCommitUpdate(ReplicationProgress progress) =>
         progress.SentCommit < state.Commit && progress.State == ProgressState.Replicating
-        && (progress.IsNewsDue || progress.SentCommit < progress.Awaited) && progress.HasRoom(state.Options);
+        && (progress.IsCommitUpdateDue || progress.SentCommit < progress.Awaited) && progress.HasRoom(state.Options);
 
     private void SendEntries(ReplicationProgress progress, ulong round)
     {
@@ -89,8 +89,8 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         progress.Told(state.Commit, round);
     }
 
-    /// <summary>Late refusals are told by the index that they are about.</summary>
-    private void OnRefusal(ReplicationProgress progress, Message.AppendReply reply)
+    /// <summary>Stale rejections are recognized by their index.</summary>
+    private void OnRejection(ReplicationProgress progress, Message.AppendReply reply)
     {
         if (reply.Refused <= progress.Match)
             return;
@@ -98,7 +98,7 @@ internal sealed class Replication(RaftState state, ProgressTable table)
             progress.Probe(progress.Match + 1);
         if (progress.State != ProgressState.Probing || reply.Refused != progress.Next - 1)
             return;
-        var place = reply.Match with { Index = Math.Min(reply.Match.Index, reply.Refused - 1) };
-        progress.Probe(state.Log.LastNotNewer(place) + 1);
+        var hint = reply.Match with { Index = Math.Min(reply.Match.Index, reply.Refused - 1) };
+        progress.Probe(state.Log.LastNotNewer(hint) + 1);
     }
 }

@@ -4,19 +4,18 @@ namespace Orchestrator.Raft.Algorithm;
 
 internal enum ProgressState
 {
-    /// <summary>Where the logs agree is not known: one append at a time.</summary>
+    /// <summary>The match index is unknown: one append is sent at a time.</summary>
     Probing,
 
-    /// <summary>They agree: appends follow each other without waiting, up to a limit.</summary>
+    /// <summary>The logs match: appends are pipelined, up to a limit.</summary>
     Replicating,
 
-    /// <summary>Its next entry is not kept any more: it gets a snapshot.</summary>
+    /// <summary>The peer's next entry has been compacted: it receives a snapshot.</summary>
     Snapshot,
 }
 
-/// <summary>What a leader knows of another member. Invariant: match &lt; next.</summary>
-/// <param name="id">whose</param>
-/// <param name="next">where it probably goes on</param>
+/// <summary>The leader's view of one peer. Invariant: match &lt; next.</summary>
+/// <param name="next">the initial guess for the next index</param>
 internal sealed class ReplicationProgress(MemberId id, ulong next)
 {
     private readonly Queue<(ulong Last, long Bytes)> _inflight = [];
@@ -25,7 +24,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     public MemberId Id => id;
     public ProgressState State { get; private set; } = ProgressState.Probing;
 
-    /// <summary>Durable there and the same as here, up to this index. Never falls.</summary>
+    /// <summary>The highest index that is durable on the peer and matches the leader's log. Never decreases.</summary>
     public ulong Match { get; private set; }
 
     /// <summary>First index to send.</summary>
@@ -33,28 +32,26 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
 
     public bool ProbeSent { get; private set; }
 
-    /// <summary>Ticks since it was heard of.</summary>
+    /// <summary>Ticks since the peer's last reply.</summary>
     public int Silent { get; set; }
 
-    /// <summary>Newest round of reads it answered.</summary>
+    /// <summary>The latest read round that the peer acknowledged.</summary>
     public ulong AnsweredRound { get; private set; }
 
     /// <summary>A heartbeat is due.</summary>
     public bool IsDue { get; set; }
 
-    /// <summary>A tick has passed since it was told how far the commit index is.</summary>
-    public bool IsNewsDue { get; set; }
+    /// <summary>A tick has passed since the commit index was last sent.</summary>
+    public bool IsCommitUpdateDue { get; set; }
 
-    /// <summary>Index of the last entry that somebody there may wait for.</summary>
+    /// <summary>The last index whose commit a caller on the peer may be waiting for.</summary>
     public ulong Awaited { get; set; }
 
-    /// <summary>How far the snapshot is that it gets; null when none was begun.</summary>
+    /// <summary>The progress of the snapshot transfer; null if none has begun.</summary>
     public SnapshotCursor? Cursor { get; set; }
 
-    /// <summary>Newest commit index it was told.</summary>
     public ulong SentCommit { get; private set; }
 
-    /// <summary>Newest round of reads it was asked about.</summary>
     public ulong SentRound { get; private set; }
 
     public bool HasRoom(RaftOptions options) =>
@@ -66,17 +63,17 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
         AnsweredRound = Math.Max(AnsweredRound, round);
     }
 
-    /// <summary>An append went out, with entries or without.</summary>
+    /// <summary>Records that an append was sent, with or without entries.</summary>
     public void Told(ulong commit, ulong round)
     {
         SentCommit = commit;
         SentRound = round;
         IsDue = false;
-        IsNewsDue = false;
+        IsCommitUpdateDue = false;
         ProbeSent = true;
     }
 
-    /// <summary>Entries up to <paramref name="last"/> went out; more may follow.</summary>
+    /// <summary>Records that the entries up to <paramref name="last"/> are in flight.</summary>
     public void Sent(ulong last, long bytes)
     {
         _inflight.Enqueue((last, bytes));
@@ -84,7 +81,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
         Next = last + 1;
     }
 
-    /// <returns>whether it is further than was known</returns>
+    /// <returns>whether the match index advanced</returns>
     public bool Acknowledge(ulong index)
     {
         while (_inflight.TryPeek(out var oldest) && oldest.Last <= index)
@@ -98,7 +95,6 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
 
     public void Replicate() => Enter(ProgressState.Replicating, Match + 1);
 
-    /// <param name="next">where to try</param>
     public void Probe(ulong next) => Enter(ProgressState.Probing, Math.Max(next, Match + 1));
 
     public void NeedSnapshot() => Enter(ProgressState.Snapshot, Next);

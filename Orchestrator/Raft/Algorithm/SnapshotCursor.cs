@@ -1,12 +1,12 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>How far a member is with the snapshot it gets.</summary>
-/// <param name="Position">which snapshot</param>
-/// <param name="Offset">bytes that it has</param>
-/// <param name="Awaits">what must come before the next piece</param>
+/// <summary>The progress of a snapshot transfer to one peer.</summary>
+/// <param name="Position">identifies the snapshot</param>
+/// <param name="Offset">bytes that the peer has received</param>
+/// <param name="Awaits">the event that must occur before the next chunk is sent</param>
 internal readonly record struct SnapshotCursor(LogPosition Position, long Offset, SnapshotAwaits Awaits)
 {
-    /// <summary>Ticks since the last step; a piece or its answer may be lost.</summary>
+    /// <summary>Ticks since the last progress. A chunk or its reply may be lost.</summary>
     public int Age { get; init; }
 }
 
@@ -14,9 +14,9 @@ internal enum SnapshotAwaits
 {
     Nothing,
 
-    /// <summary>A piece is being read here.</summary>
+    /// <summary>The leader is reading a chunk from disk.</summary>
     Read,
 
-    /// <summary>A piece is on its way, or being written there.</summary>
+    /// <summary>A chunk is in flight, or the peer is writing it.</summary>
     Reply,
 }

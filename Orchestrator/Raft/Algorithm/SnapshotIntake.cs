@@ -1,7 +1,7 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Takes a snapshot from the leader, a piece at a time, each durable before the next is asked for.</summary>
-/// <param name="part">what a former life had received: it goes on there</param>
+/// <summary>Receives a snapshot from the leader. Each chunk is durable before the next is requested.</summary>
+/// <param name="part">the part received before a restart, after which the transfer resumes</param>
 internal sealed class SnapshotIntake(RaftState state, ReceivedPart part)
 {
     private ReceivedPart _part = part;
@@ -21,7 +21,7 @@ internal sealed class SnapshotIntake(RaftState state, ReceivedPart part)
             Reply(chunk.Position, IsSame(chunk) ? _part.Bytes : 0, isInstalled: false);
     }
 
-    /// <summary>A write is done that had a piece in it.</summary>
+    /// <summary>Called when a flush that contained a chunk has completed.</summary>
     public void OnDurable(Message.SnapshotChunk chunk, bool isInstalled)
     {
         _part = _part with { Bytes = chunk.Offset + chunk.Bytes.Length };
@@ -30,7 +30,7 @@ internal sealed class SnapshotIntake(RaftState state, ReceivedPart part)
         Reply(chunk.Position, _part.Bytes, isInstalled);
     }
 
-    /// <summary>What it stands for is in the log, or was: only the commit index may move.</summary>
+    /// <summary>The log already covers the snapshot, so only the commit index may advance.</summary>
     private void Skip(Message.SnapshotChunk chunk)
     {
         state.CommitTo(chunk.Position.Index);
@@ -43,7 +43,7 @@ internal sealed class SnapshotIntake(RaftState state, ReceivedPart part)
         state.Disk.Write(chunk);
     }
 
-    /// <summary>The next piece of the one that is being received, or the first of another.</summary>
+    /// <summary>The next chunk of the current snapshot, or the first chunk of another.</summary>
     private bool IsNext(Message.SnapshotChunk chunk) => chunk.Offset == (IsSame(chunk) ? _part.Bytes : 0);
 
     private bool IsSame(Message.SnapshotChunk chunk) =>

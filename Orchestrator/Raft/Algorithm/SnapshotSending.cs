@@ -1,9 +1,9 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Gives a snapshot, a piece at a time, to members whose next entry is not kept any more.</summary>
+/// <summary>Sends a snapshot in chunks to peers whose next entry has been compacted.</summary>
 internal sealed class SnapshotSending(RaftState state, ProgressTable table)
 {
-    /// <summary>What is lost is asked for again after the time of an election.</summary>
+    /// <summary>Resends an unacknowledged chunk after an election timeout.</summary>
     public void Tick(ReplicationProgress progress)
     {
         if (progress.Cursor is not { Awaits: SnapshotAwaits.Reply } cursor)
@@ -15,9 +15,9 @@ internal sealed class SnapshotSending(RaftState state, ProgressTable table)
     }
 
     /// <summary>
-    /// Asks for the next piece to be read. A snapshot that was begun is brought to its end, if the disk still has it,
-    /// though a newer one exists: otherwise a slow member would begin again for ever. One of which nothing has arrived
-    /// was not begun: a member that was away gets the newest.
+    /// Requests a read of the next chunk. A started transfer finishes with its snapshot, if that is still readable,
+    /// even when a newer one exists: otherwise a slow peer would restart forever. If no chunk has arrived yet, the
+    /// transfer switches to the latest snapshot.
     /// </summary>
     public void Feed(ReplicationProgress progress)
     {
@@ -37,8 +37,8 @@ internal sealed class SnapshotSending(RaftState state, ProgressTable table)
     }
 
     /// <summary>
-    /// First entry to keep, so that a member that gets a snapshot, or has got one and catches up, can go on behind it,
-    /// and not with the next snapshot.
+    /// The first entry to keep so that a peer that is receiving a snapshot or catching up can continue from the log,
+    /// without needing another snapshot.
     /// </summary>
     public ulong KeepFrom(ulong wanted)
     {
@@ -79,7 +79,7 @@ internal sealed class SnapshotSending(RaftState state, ProgressTable table)
             progress.Cursor = new SnapshotCursor(cursor.Position, reply.Next, SnapshotAwaits.Nothing);
     }
 
-    /// <summary>Up to where it has, or will have, what it needs; null when it begins with a snapshot anyway.</summary>
+    /// <summary>The last index that the peer has or will have; null if its snapshot is not chosen yet.</summary>
     private static ulong? HasThrough(ReplicationProgress progress) => progress.State switch
     {
         ProgressState.Snapshot => progress.Cursor?.Position.Index,

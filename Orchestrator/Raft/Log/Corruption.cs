@@ -1,11 +1,11 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Words for stored bytes that cannot be trusted.</summary>
+/// <summary>Error messages for corrupt log data.</summary>
 internal static class Corruption
 {
     /// <summary>
-    /// Never an older copy of the directory: a member that forgot its votes and acknowledgements can lose what the
-    /// group has promised.
+    /// Restoring an older copy of the directory is unsafe: a member that forgets its votes and acknowledgements can
+    /// cause the loss of committed entries.
     /// </summary>
     public const string WayOut = "If the cluster has other managers: check the disk, move the raft directory away and "
         + "start the daemon; this host rejoins automatically as a new member. If this was the only manager: move the "

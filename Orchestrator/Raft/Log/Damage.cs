@@ -1,15 +1,15 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Tells a write that a crash cut short from bytes that changed after they were acknowledged.</summary>
+/// <summary>Distinguishes a torn write after a crash from corruption of acknowledged data.</summary>
 /// <remarks>
-/// A crash loses only what was not flushed: the last batch. It leaves a short file, or sectors that never arrived and
-/// read as zeros, in any order. Every record says where its batch began, so an intact record of a later batch proves
-/// that the damaged place had been flushed. Anything that a crash does not explain counts as corruption, because
-/// to cut it could lose an acknowledged command.
+/// A crash affects only the last, unflushed batch. It leaves a short file, or unwritten sectors that read as zeros,
+/// in any order. Every record stores the offset of its batch, so an intact record of a later batch proves that the
+/// damaged range had been flushed. Any damage that a crash cannot explain counts as corruption, because truncating
+/// there could lose an acknowledged command.
 /// </remarks>
 internal static class Damage
 {
-    /// <summary>Bytes that a disk writes as a whole, at the least.</summary>
+    /// <summary>The smallest unit that a disk writes atomically, in bytes.</summary>
     private const int Sector = 512;
 
     /// <param name="window">the last segment of the log</param>
@@ -23,7 +23,7 @@ internal static class Damage
         return offset + size > window.Length || LacksSector(window, offset, offset + size);
     }
 
-    /// <summary>Whether a record behind the damage was written after a flush that covered the damaged place.</summary>
+    /// <summary>Whether a record after the damage was written after a flush that covered the damaged range.</summary>
     private static bool WasFlushed(FileWindow window, long damaged, long from)
     {
         if (from >= window.Length)

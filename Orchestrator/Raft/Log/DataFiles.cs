@@ -5,8 +5,8 @@ namespace Orchestrator.Raft.Log;
 /// <summary>Names of the files in the log's directory.</summary>
 /// <remarks>
 /// <c>lock</c>, <c>hardstate</c>, <c>keys</c>, <c>INDEX.log</c> (segment, by its first index), <c>INDEX.snap</c> (by
-/// the last index in it), <c>INDEX.receive</c> (a snapshot of which parts have come), <c>*.tmp</c> (unfinished,
-/// worthless), <c>*.damaged</c> (put aside). An index has 20 digits.
+/// its last index), <c>INDEX.receive</c> (a partially received snapshot), <c>*.tmp</c> (incomplete, safe to delete),
+/// <c>*.damaged</c> (quarantined). An index has 20 digits.
 /// </remarks>
 internal static class DataFiles
 {

@@ -5,16 +5,16 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Keeps a second process out of a directory. The kernel lets go when the process ends.</summary>
+/// <summary>An exclusive lock on a directory. The kernel releases it when the process exits.</summary>
 public sealed class DirectoryLock : IDisposable
 {
-    private const int ReadableByAll = 0x1A4; // rw-r--r--: the file tells the process id, nothing else
+    private const int ReadableByAll = 0x1A4; // rw-r--r--: the file contains only the process ID
 
     private readonly SafeFileHandle _file;
 
     private DirectoryLock(SafeFileHandle file) => _file = file;
 
-    /// <exception cref="LogException">it has a holder (<see cref="LogFailure.InUse"/>), or cannot be made</exception>
+    /// <exception cref="LogException">already locked (<see cref="LogFailure.InUse"/>), or an I/O error</exception>
     public static DirectoryLock Acquire(string directory)
     {
         var path = Path.Combine(directory, DataFiles.Lock);
@@ -42,7 +42,7 @@ public sealed class DirectoryLock : IDisposable
 
     private static void WriteHolder(SafeFileHandle file)
     {
-        // Only a help for people: the lock itself does not depend on what the file says.
+        // For diagnostics only: the lock does not depend on the file's content.
         var text = Encoding.ASCII.GetBytes(LibC.getpid().ToString(CultureInfo.InvariantCulture));
         if (LibC.ftruncate(file, 0) == 0)
             _ = LibC.pwrite(file, text, text.Length, 0);

@@ -1,14 +1,14 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Calls that block on the disk, one after the other, beside whoever gives them.</summary>
+/// <summary>Runs blocking disk calls sequentially, in the background.</summary>
 /// <remarks>
-/// On the pool: the thread that gave the work mostly takes it, and goes on with what follows from it. To wake a thread
-/// of its own for it, and one of the pool at its end, would take as long as a flush. The pool has a thread more for
-/// each queue, which may hang in the disk.
+/// It uses the thread pool, where the submitting thread usually picks up the work and its continuation. Waking a
+/// dedicated thread and then a pool thread would take as long as a flush. Each queue raises the pool's minimum by one
+/// thread, because a disk call may hang.
 /// </remarks>
 internal sealed class DiskQueue : IAsyncDisposable
 {
-    /// <summary>The owner waits for one piece of work before it gives the next, bar a rare removal of files.</summary>
+    /// <summary>The owner awaits each item before submitting the next, except for rare file removals.</summary>
     private const int MaxQueued = 8;
 
     private static readonly Lock Pool = new();
@@ -24,7 +24,7 @@ internal sealed class DiskQueue : IAsyncDisposable
     /// <summary>Completes when the work has run, with its exception when it threw.</summary>
     public Task RunAsync(Action action)
     {
-        // Whoever awaits it goes on elsewhere: this is for the disk.
+        // Continuations must not run inline, where they would block the queue.
         var work = new Task(action, CancellationToken.None, TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
@@ -40,7 +40,7 @@ internal sealed class DiskQueue : IAsyncDisposable
         return work;
     }
 
-    /// <summary>Takes no more work; completes when what was given has run.</summary>
+    /// <summary>Stops accepting work, and completes when the queued work has run.</summary>
     public ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -59,7 +59,7 @@ internal sealed class DiskQueue : IAsyncDisposable
             work.RunSynchronously(TaskScheduler.Default);
     }
 
-    /// <summary>Null when there is nothing to do any more, for now.</summary>
+    /// <summary>Null when the queue is empty.</summary>
     private Task? Next()
     {
         lock (_gate)

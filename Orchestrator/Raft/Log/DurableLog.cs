@@ -6,12 +6,12 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>The write-ahead log: entries in segment files, appended and flushed in batches.</summary>
 /// <remarks>
-/// For one thread at a time; the calls block. One batch is written and flushed before the next is written: recovery
-/// counts on it. After the first exception the log refuses everything: nobody knows what is on the disk then.
+/// Not thread-safe; the calls block. Recovery relies on each batch being flushed before the next is written. After
+/// the first exception, the state on disk is unknown and all calls fail.
 /// </remarks>
 internal sealed class DurableLog : IDisposable
 {
-    /// <summary>A buffer that one huge entry made is given back instead of being kept.</summary>
+    /// <summary>A buffer that has grown beyond this size is released after use.</summary>
     private const int KeptBuffer = 4 * 1024 * 1024;
 
     private readonly LogHome _home;
@@ -34,27 +34,27 @@ internal sealed class DurableLog : IDisposable
 
     public ulong LastIndex { get; private set; }
 
-    /// <summary>0 when it is not known: before the first entry, or when everything was cut.</summary>
+    /// <summary>0 if unknown: before the first entry, or after the whole log was truncated.</summary>
     public ulong LastTerm { get; private set; }
 
-    /// <summary>Of the keys that its segments are encrypted with; 0 for none.</summary>
+    /// <summary>The IDs of the segments' encryption keys; 0 for an unencrypted segment.</summary>
     public IEnumerable<ulong> KeyIds => _segments.Select(segment => segment.KeyId);
 
-    /// <summary>Checks the whole log, cuts a torn tail, and makes sure that every entry replayed is durable.</summary>
+    /// <summary>Verifies the log, truncates a torn tail, and ensures that every replayed entry is durable.</summary>
     /// <param name="start">the snapshot that the state starts from</param>
-    /// <param name="replay">gets every entry found in the files, in order, those under the snapshot too; afterwards
-    /// only those from <see cref="FirstIndex"/> to <see cref="LastIndex"/> count</param>
+    /// <param name="replay">gets every entry in the files in order, including those that the snapshot covers; only
+    /// those from <see cref="FirstIndex"/> to <see cref="LastIndex"/> remain valid afterwards</param>
     public static DurableLog Open(LogHome home, LogStart start, Action<LogEntry> replay) =>
         new(home, LogRecovery.Run(home, start, replay));
 
-    /// <summary>Returns when all entries are durable; a log that has the first index is cut before it.</summary>
-    /// <remarks>After a crash the log is the old one, or cut somewhere from there on, or has the new entries.</remarks>
-    /// <param name="entries">at least one, without gaps; the first index is at most one behind the last</param>
+    /// <summary>Returns when all entries are durable. Existing entries from the first index on are replaced.</summary>
+    /// <remarks>After a crash, the log is unchanged, truncated at or after that index, or has new entries.</remarks>
+    /// <param name="entries">non-empty and contiguous, starting no later than the last index plus one</param>
     /// <exception cref="LogException">nothing may be acknowledged, now or later</exception>
     public void Append(ImmutableArray<LogEntry> entries) => Guarded(() =>
     {
         if (entries[0].Index <= LastIndex)
-            CutBefore(entries[0].Index);
+            TruncateFrom(entries[0].Index);
         if (_active is null || _active.End >= _home.SegmentBytes || _active.Segment.KeyId != _home.Keys.Active.Id)
             BeginSegment();
         _active!.Append(Encode(entries));
@@ -62,15 +62,15 @@ internal sealed class DurableLog : IDisposable
             _buffer = [];
     });
 
-    /// <summary>Deletes the segments that hold nothing above the index. Only under a durable snapshot.</summary>
+    /// <summary>Deletes segments with no entry above the index. A durable snapshot must cover the index.</summary>
     public void RemoveThrough(ulong index) => Guarded(() =>
     {
         while (_segments is [_, var second, ..] && second.First - 1 <= index)
-            Delete(0); // the oldest first, for a crash must not leave a gap
+            Delete(0); // oldest first, so that a crash leaves no gap
     });
 
-    /// <summary>Deletes everything: the log goes on behind a durable snapshot that it does not contain.</summary>
-    public void StartBehind(LogPosition snapshot) => Guarded(() =>
+    /// <summary>Deletes all segments. The log continues after a durable snapshot that it does not contain.</summary>
+    public void StartAfterSnapshot(LogPosition snapshot) => Guarded(() =>
     {
         CloseActive();
         while (_segments.Count > 0)
@@ -81,8 +81,8 @@ internal sealed class DurableLog : IDisposable
 
     public void Dispose() => CloseActive();
 
-    /// <summary>Deletes segments from the newest backwards, then cuts the one that the index is in.</summary>
-    private void CutBefore(ulong index)
+    /// <summary>Deletes segments newest first, then truncates the one that contains the index.</summary>
+    private void TruncateFrom(ulong index)
     {
         Invariant.Require(index >= FirstIndex, "the log is never cut where it is not kept any more");
         CloseActive();
@@ -135,7 +135,7 @@ internal sealed class DurableLog : IDisposable
         _active?.Trim();
         CloseActive();
         if (_segments is [.., var newest] && newest.First == first)
-            Delete(_segments.Count - 1); // it has no entry and is not to be written to
+            Delete(_segments.Count - 1); // it is empty and cannot be appended to
         _active = SegmentWriter.Create(_home, first);
         _segments.Add(_active.Segment);
     }

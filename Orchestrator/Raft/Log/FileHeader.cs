@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The first 16 bytes of every file of the log, the same in all versions for ever.</summary>
+/// <summary>The first 16 bytes of every log file. The layout must stay the same in all versions.</summary>
 /// <remarks>kind (8 letters), format version (u32), CRC-32C of these 12 bytes; little-endian.</remarks>
 internal static class FileHeader
 {

@@ -28,7 +28,7 @@ internal sealed class FileWindow : IDisposable
 
     public string Path { get; }
 
-    /// <summary>Of the file, or of what <see cref="IgnoreZeros"/> left.</summary>
+    /// <summary>The file's length, less any zeros removed by <see cref="IgnoreZeros"/>.</summary>
     public long Length { get; private set; }
 
     /// <summary>The bytes from the offset, fewer where the file ends. Valid until the next call.</summary>
@@ -40,8 +40,8 @@ internal sealed class FileWindow : IDisposable
         return _buffer.AsSpan((int)(offset - _start), wanted);
     }
 
-    /// <summary>Takes the file for shorter by the zeros at its end.</summary>
-    /// <param name="from">what is before that counts, zeros or not</param>
+    /// <summary>Excludes trailing zeros from the length.</summary>
+    /// <param name="from">the minimum length to keep</param>
     public void IgnoreZeros(long from)
     {
         while (Length > from)

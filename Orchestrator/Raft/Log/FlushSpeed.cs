@@ -1,16 +1,16 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>How long the disk takes to keep a small write: every change waits for that.</summary>
+/// <summary>Measures the disk's flush latency, which every cluster change waits for.</summary>
 internal static class FlushSpeed
 {
     private const int Rounds = 21;
     private const int Bytes = 256;
 
     /// <summary>
-    /// Microseconds of one append with its flush, in a file made as the log's are: the median of a few. May run beside
-    /// a working log.
+    /// The median time of an append and flush in microseconds, in a file preallocated like the log's. Safe to run
+    /// while the log is in use.
     /// </summary>
-    /// <exception cref="LogException">the disk refuses</exception>
+    /// <exception cref="LogException">a disk operation failed</exception>
     public static double Measure(ILogDisk disk, string directory, TimeProvider time)
     {
         var path = Path.Combine(directory, "flush-speed" + DataFiles.TemporarySuffix);

@@ -2,12 +2,12 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The directory of the log: made durably, for this user only.</summary>
+/// <summary>Creates the log's directory durably, accessible to the owner only.</summary>
 internal static class LogDirectory
 {
     private const int OwnerOnly = 0x1C0; // rwx------
 
-    /// <summary>Makes the directory and those above it where they are missing.</summary>
+    /// <summary>Creates the directory and any missing parents.</summary>
     public static void Create(ILogDisk disk, string directory)
     {
         if (Directory.Exists(directory))
@@ -22,7 +22,7 @@ internal static class LogDirectory
         disk.FlushDirectory(parent);
     }
 
-    /// <summary>Deletes what a crash left unfinished. Only under the lock.</summary>
+    /// <summary>Deletes temporary files left by a crash. The caller must hold the directory lock.</summary>
     public static void Clean(ILogDisk disk, string directory)
     {
         foreach (var path in Directory.EnumerateFiles(directory, "*" + DataFiles.TemporarySuffix))

@@ -2,11 +2,11 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Every change that the log makes to the disk. Tests count, fail, lose and tear them here.</summary>
+/// <summary>All of the log's disk writes. Tests use it to count them and to inject failed or torn writes.</summary>
 /// <remarks>All methods block and throw <see cref="LogException"/>; every such exception is final.</remarks>
 internal interface ILogDisk
 {
-    /// <summary>Makes a new file that only this user can read; fails when it exists.</summary>
+    /// <summary>Creates a file that only this user can read; fails if it exists.</summary>
     DiskFile Create(string path);
 
     /// <summary>Opens an existing file for writing.</summary>
@@ -15,7 +15,7 @@ internal interface ILogDisk
     /// <summary>Writes all bytes at the offset, or throws: then any part of them may be in the file.</summary>
     void Write(DiskFile file, long offset, ReadOnlySpan<byte> bytes);
 
-    /// <summary>Cuts the file, or lengthens it by zeros that take no room yet.</summary>
+    /// <summary>Truncates the file, or extends it with sparse zeros.</summary>
     void SetLength(DiskFile file, long length);
 
     /// <summary>Returns when the file's bytes and length survive a power cut.</summary>

@@ -1,7 +1,7 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The log cannot go on. The message is for the operator: what, where, why and what to do.</summary>
-/// <remarks>Always fatal, never retried: after a failed flush nobody knows what is on the disk.</remarks>
+/// <summary>A log failure. The message gives the operator its location, cause and remedy.</summary>
+/// <remarks>Always fatal and never retried: after a failed flush, the state on disk is unknown.</remarks>
 public sealed class LogException(LogFailure failure, string message, Exception? inner = null)
     : Exception(message, inner)
 {
@@ -10,13 +10,13 @@ public sealed class LogException(LogFailure failure, string message, Exception? 
 
 public enum LogFailure
 {
-    /// <summary>Another process has the directory.</summary>
+    /// <summary>Another process has locked the directory.</summary>
     InUse,
 
     /// <summary>A newer version of the program wrote the directory.</summary>
     NewerVersion,
 
-    /// <summary>Stored bytes changed or are missing: nothing was cut or repaired.</summary>
+    /// <summary>Stored data is altered or missing. Nothing was truncated or repaired.</summary>
     Corrupt,
 
     /// <summary>The directory belongs to another member.</summary>
@@ -36,6 +36,6 @@ public enum LogFailure
     /// <summary>fsync or fdatasync failed.</summary>
     FlushFailed,
 
-    /// <summary>The disk did not answer in time while the node was stopping.</summary>
+    /// <summary>A disk operation timed out while the node was stopping.</summary>
     Stalled,
 }

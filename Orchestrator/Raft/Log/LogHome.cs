@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Where a log lives and what it takes to read and change it.</summary>
+/// <summary>A log's directory, disk, keys and size settings.</summary>
 internal sealed record LogHome
 {
     public required string Directory { get; init; }
@@ -16,9 +16,6 @@ internal sealed record LogHome
     /// <summary>A new segment begins when the last one has this many bytes.</summary>
     public long SegmentBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>
-    /// Zeros that a segment is lengthened by at a time: most small flushes of a file whose length stays take half the
-    /// time.
-    /// </summary>
+    /// <summary>The preallocation step. Most small flushes take half the time if the file length stays.</summary>
     public long ReserveBytes { get; init; } = 1024 * 1024;
 }

@@ -11,7 +11,7 @@ namespace Orchestrator.Raft.Log;
 /// </remarks>
 internal sealed class LogKeys
 {
-    private const int MostKeys = 64;
+    private const int MaxKeys = 64;
     private const int KeysOffset = FileHeader.Size + sizeof(uint);
 
     private readonly string _path;
@@ -28,16 +28,16 @@ internal sealed class LogKeys
         _keys = keys;
     }
 
-    /// <summary>What every new file is written with.</summary>
+    /// <summary>The key for new files.</summary>
     public LogKey Active => _keys[^1];
 
     /// <summary>Whether a key is kept for old files only.</summary>
     public bool HasOld => _keys.Length > 1;
 
-    /// <summary>When the keys were changed last, as the file system says.</summary>
+    /// <summary>The key file's modification time.</summary>
     public DateTimeOffset ChangedAt => File.GetLastWriteTimeUtc(_path);
 
-    /// <summary>Fills with random bytes that nobody can guess: for keys, salts and nonces.</summary>
+    /// <summary>A cryptographically secure source for keys, salts and nonces.</summary>
     public Action<Span<byte>> Random { get; }
 
     /// <param name="mayCreate">nothing in the directory is encrypted yet</param>
@@ -70,11 +70,11 @@ internal sealed class LogKeys
     /// <summary>Returns when a new active key is durable.</summary>
     public void Rotate()
     {
-        Invariant.Require(_keys.Length < MostKeys, "old keys go with the files that need them");
+        Invariant.Require(_keys.Length < MaxKeys, "old keys go with the files that need them");
         Save([.. _keys, LogKey.Make(Random)]);
     }
 
-    /// <summary>Forgets the keys that no file needs, but never the active one.</summary>
+    /// <summary>Deletes the keys that no file needs, except the active one.</summary>
     public void Retain(IReadOnlySet<ulong> used)
     {
         var kept = _keys.Where(key => key == Active || used.Contains(key.Id)).ToArray();
@@ -120,7 +120,7 @@ internal sealed class LogKeys
             && bytes.Length > KeysOffset + sizeof(uint)
             && BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan()[^4..]) == Crc32C.Of(bytes.AsSpan()[..^4]);
         var count = intact ? BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(FileHeader.Size)) : 0;
-        if (count is < 1 or > MostKeys || bytes.Length != KeysOffset + (count * AtRestCipher.KeySize) + sizeof(uint))
+        if (count is < 1 or > MaxKeys || bytes.Length != KeysOffset + (count * AtRestCipher.KeySize) + sizeof(uint))
             throw Corruption.At(path, 0, "the key file is damaged, and the log cannot be read without it");
         return [.. bytes[KeysOffset..^4].Chunk(AtRestCipher.KeySize).Select(key => new LogKey(key))];
     }

@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Reads the segments after a start and makes their end fit for appending.</summary>
+/// <summary>Reads the segments at startup and prepares the last one for appending.</summary>
 internal sealed partial class LogRecovery
 {
     private readonly LogHome _home;
@@ -91,15 +91,15 @@ internal sealed partial class LogRecovery
         LastIndex = scan.NextIndex - 1;
         LastTerm = scan.LastTerm;
         if (isLast)
-            SecureEnd(file, scan, isWhole);
+            RepairTail(file, scan, isWhole);
     }
 
-    /// <summary>Cuts the torn tail, then writes and flushes the last batch once more.</summary>
+    /// <summary>Truncates the torn tail, then rewrites and flushes the last batch.</summary>
     /// <remarks>
-    /// A process that was killed may have left the batch in the page cache only; after a failed flush the kernel takes
-    /// such pages for clean, so that a flush alone would do nothing. The same bytes over themselves do no harm.
+    /// A killed process may have left the batch in the page cache only. After a failed flush, the kernel marks such
+    /// pages clean, so a flush alone would do nothing. Rewriting the same bytes is harmless.
     /// </remarks>
-    private void SecureEnd(SegmentFile file, SegmentScan scan, bool isWhole)
+    private void RepairTail(SegmentFile file, SegmentScan scan, bool isWhole)
     {
         if (!isWhole)
             LogTorn(file.Window.Path, scan.End, file.Window.Length - scan.End, LastIndex);
@@ -109,8 +109,8 @@ internal sealed partial class LogRecovery
         Active.Flush();
     }
 
-    /// <summary>A snapshot that the log does not contain makes it worthless: it goes on behind the snapshot.</summary>
-    /// <remarks>The leader's snapshot was put in place, and a crash came before the log was dropped.</remarks>
+    /// <summary>Discards a log that does not contain the snapshot's position, and continues after that.</summary>
+    /// <remarks>This happens after a crash between installing the leader's snapshot and dropping the log.</remarks>
     private void MoveBehind(LogPosition snapshot)
     {
         var isSuperseded = LastIndex < snapshot.Index || (_termAtSnapshot ?? snapshot.Term) != snapshot.Term;

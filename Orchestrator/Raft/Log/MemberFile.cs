@@ -5,7 +5,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Whose directory it is, and what that member must never forget.</summary>
+/// <summary>The identity and hard state of the member that owns the directory.</summary>
 internal sealed record StoredMember
 {
     public required MemberId Id { get; init; }
@@ -15,7 +15,7 @@ internal sealed record StoredMember
 
     public HardState HardState { get; init; }
 
-    /// <summary>Who belonged to the group before the first entry; the incarnation is valid for ever.</summary>
+    /// <summary>The membership before the first entry. Its incarnation stays valid permanently.</summary>
     public required Membership First { get; init; }
 }
 
@@ -33,7 +33,7 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
     private readonly string _path = Path.Combine(directory, DataFiles.HardState);
 
     /// <summary>Null when this directory was never used.</summary>
-    /// <param name="assumed">what a directory of format 1 does not say: its only manager's id and group</param>
+    /// <param name="assumed">supplies the member ID and membership, which format 1 does not store</param>
     /// <exception cref="LogException">damaged, missing, or written by a newer version</exception>
     public LoadedMember? Load(StoredMember assumed)
     {
@@ -73,10 +73,10 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
         if (version is null
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan()[^4..]) != Crc32C.Of(bytes.AsSpan()[..^4]))
             return null;
-        return version == 1 ? ParseFirstFormat(bytes, assumed) : ParsePresent(bytes);
+        return version == 1 ? ParseFirstFormat(bytes, assumed) : ParseCurrentFormat(bytes);
     }
 
-    private static LoadedMember? ParsePresent(byte[] bytes)
+    private static LoadedMember? ParseCurrentFormat(byte[] bytes)
     {
         if (bytes.Length < TextOffset + sizeof(uint))
             return null;
@@ -95,7 +95,7 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
         });
     }
 
-    /// <summary>A single manager voted for nobody but itself.</summary>
+    /// <summary>Format 1 had a single manager, so any vote is for itself.</summary>
     private static LoadedMember? ParseFirstFormat(byte[] bytes, StoredMember assumed)
     {
         if (bytes.Length < FirstFormatTextOffset + sizeof(uint))

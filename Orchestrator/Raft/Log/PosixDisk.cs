@@ -9,7 +9,7 @@ internal sealed class PosixDisk : ILogDisk
 {
     private const int OwnerOnly = 0x180; // rw-------
 
-    /// <exception cref="LogException">the system does not say when a flush fails</exception>
+    /// <exception cref="LogException">the system does not report failed flushes</exception>
     public PosixDisk()
     {
         using var invalid = new SafeFileHandle(-1, ownsHandle: false);

@@ -5,7 +5,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>All that one member keeps on its disk: hard state, log, snapshots, keys. The calls block.</summary>
+/// <summary>One member's persistent storage: hard state, log, snapshots and keys. The calls block.</summary>
 /// <remarks>
 /// For one thread, except that a second one may call <see cref="WriteSnapshot"/> and a third one
 /// <see cref="ReadChunk"/> meanwhile. After an exception of any call but <see cref="ReadChunk"/>, nothing may be
@@ -26,7 +26,7 @@ internal sealed class RaftStorage : IDisposable
         Member = context.Member;
     }
 
-    /// <summary>Whose directory it is, and the hard state that was saved last.</summary>
+    /// <summary>The member's identity and its last saved hard state.</summary>
     public StoredMember Member { get; private set; }
 
     /// <summary>Oldest entry on the disk; one more than the last when there is none.</summary>
@@ -35,41 +35,41 @@ internal sealed class RaftStorage : IDisposable
     public ulong LastIndex => _context.Log.LastIndex;
 
     /// <summary>
-    /// Some file may still be under an old key: two more snapshots with <see cref="RemoveThrough"/> and a new entry
-    /// make an end of it.
+    /// A file may still be encrypted with an old key. Two more snapshots with <see cref="RemoveThrough"/> and one new
+    /// entry remove all such files.
     /// </summary>
     public bool HasOldKeys => _context.Home.Keys.HasOld;
 
     /// <summary>Id of the key that new files get.</summary>
     public ulong KeyId => _context.Home.Keys.Active.Id;
 
-    /// <summary>When a key was made or forgotten last.</summary>
+    /// <summary>When a key was last created or deleted.</summary>
     public DateTimeOffset KeysChangedAt => _context.Home.Keys.ChangedAt;
 
-    /// <summary>Whether a member has ever kept anything there: then the directory says who it is.</summary>
+    /// <summary>Whether the directory contains member state, which then determines the member's identity.</summary>
     public static bool HoldsMember(string directory) =>
         Directory.Exists(directory)
         && (File.Exists(Path.Combine(directory, DataFiles.HardState))
             || DataFiles.Indexes(directory, DataFiles.SegmentSuffix) is not []
             || DataFiles.Indexes(directory, DataFiles.SnapshotSuffix) is not []);
 
-    /// <summary>Lock, hard state, keys, snapshot, log; what a crash left is put in order.</summary>
-    /// <param name="random">fills with bytes that nobody can guess</param>
-    /// <exception cref="LogException">the directory cannot be used; nothing in it was changed that matters</exception>
+    /// <summary>Locks the directory and loads hard state, keys, snapshot and log, with crash recovery.</summary>
+    /// <param name="random">a cryptographically secure random source</param>
+    /// <exception cref="LogException">the directory cannot be used; no significant data was changed</exception>
     public static OpenedStorage Open(
         RaftStorageOptions options, ILogDisk disk, Action<Span<byte>> random, ILogger logger) =>
         new StorageOpening(options, disk, random).Run(logger);
 
-    /// <summary>Makes a directory whose log begins behind the snapshot: for a restore or a new group.</summary>
-    /// <param name="options">its directory does not exist or is empty; <see cref="RaftStorageOptions.IfNew"/> is who
-    /// the member is</param>
-    /// <exception cref="LogException">the disk fails, or the directory holds something</exception>
+    /// <summary>Creates a directory whose log starts after the snapshot, for a restore or a new group.</summary>
+    /// <param name="options">the directory must be missing or empty; <see cref="RaftStorageOptions.IfNew"/> gives the
+    /// member's identity</param>
+    /// <exception cref="LogException">the disk fails, or the directory is not empty</exception>
     public static void Create(
         RaftStorageOptions options, StoredSnapshot snapshot, ILogDisk disk, Action<Span<byte>> random) =>
         new StorageOpening(options, disk, random).Create(snapshot);
 
     /// <summary>Returns when all of it is durable.</summary>
-    /// <returns>the snapshot that was put in place, if any: the state machine begins with it</returns>
+    /// <returns>the installed snapshot, if any, from which the state machine must be restored</returns>
     /// <exception cref="LogException">nothing of it may be acknowledged, now or later</exception>
     public StoredSnapshot? Save(Flush flush)
     {
@@ -85,23 +85,23 @@ internal sealed class RaftStorage : IDisposable
 
     /// <summary>Returns when the snapshot is durable. The newest two are kept; an older one is not written.</summary>
     /// <param name="content">the <see cref="SnapshotContent"/> of that position</param>
-    /// <returns>the index through which the log is not needed for a start, for <see cref="RemoveThrough"/></returns>
+    /// <returns>the last index that recovery no longer needs, for <see cref="RemoveThrough"/></returns>
     public ulong WriteSnapshot(LogPosition position, StreamedContent content)
     {
         _context.Snapshots.Write(position, content);
         return _context.Snapshots.Removable;
     }
 
-    /// <summary>A piece of a snapshot as it is sent to others; null when there is no such snapshot any more.</summary>
+    /// <summary>Reads a snapshot chunk to send to a peer; null if the snapshot no longer exists.</summary>
     /// <param name="max">bytes at most; fewer at the end</param>
-    /// <exception cref="LogException">it cannot be read; the storage itself goes on</exception>
+    /// <exception cref="LogException">the snapshot is unreadable; the storage remains usable</exception>
     public SnapshotPiece? ReadChunk(LogPosition position, long offset, int max) =>
         _reads.Read(position, offset, max);
 
-    /// <summary>How many bytes of that snapshot are durable here, also from a former life: 0 when none.</summary>
+    /// <summary>The durable bytes of that snapshot, including those from before a restart; 0 if none.</summary>
     public long ReceivedSoFar(LogPosition position) => _received?.Position == position ? _received.Length : 0;
 
-    /// <summary>Deletes segments with nothing above the index, as far as no start can need them.</summary>
+    /// <summary>Deletes segments with no entry above the index, unless recovery may need them.</summary>
     public void RemoveThrough(ulong index)
     {
         Begin();
@@ -110,7 +110,7 @@ internal sealed class RaftStorage : IDisposable
         _failed = false;
     }
 
-    /// <summary>From now on a new key; see <see cref="HasOldKeys"/>. Returns when the key is durable.</summary>
+    /// <summary>Switches to a new key, and returns when it is durable. See <see cref="HasOldKeys"/>.</summary>
     public void Rotate()
     {
         Begin();
@@ -119,18 +119,18 @@ internal sealed class RaftStorage : IDisposable
     }
 
     /// <summary>
-    /// Makes the directory that of another member in another group, which begins with this state one entry behind the
-    /// log. Nothing but <see cref="Dispose"/> may follow; the next <see cref="Open"/> finds the one or the other.
+    /// Converts the directory to a new member of a new group, whose snapshot has this state at the last index plus
+    /// one. Only <see cref="Dispose"/> may follow. The next <see cref="Open"/> finds either the old or the new group.
     /// </summary>
     /// <remarks>
-    /// The new snapshot counts for nothing as long as the hard state names the old group; the replacement of that file
-    /// is the one step that counts. What belongs to the other group goes at the next opening.
+    /// Replacing the hard state file is the commit point: until then, the new snapshot is ignored. The next open
+    /// deletes the other group's files.
     /// </remarks>
-    /// <param name="member">its first members have a new incarnation, which tells the files of the groups apart</param>
+    /// <param name="member">its membership has a new incarnation, which distinguishes the two groups' files</param>
     /// <param name="state">with every entry of the log applied, and one more</param>
     public void Reform(NewMember member, Action<IBufferWriter<byte>> state)
     {
-        Begin(); // and never ends: what is open here is the old group's
+        Begin(); // never reset: the open files belong to the old group
         Invariant.Require(member.First.Incarnation != Member.First.Incarnation, "another group");
         _received?.Delete(); // a snapshot that was being received is the old group's
         var position = new LogPosition(LastIndex + 1, Member.HardState.Term + 1);
@@ -174,7 +174,7 @@ internal sealed class RaftStorage : IDisposable
         Invariant.Require(received.Position.Index > _context.Snapshots.Newest, "a snapshot replaces older ones");
         var snapshot = received.Complete();
         _context.Snapshots.Write(snapshot.Position, SnapshotFiles.Content(snapshot));
-        _context.Log.StartBehind(snapshot.Position);
+        _context.Log.StartAfterSnapshot(snapshot.Position);
         received.Delete();
         _received = null;
         DropUnusedKeys();
@@ -201,7 +201,7 @@ internal sealed class RaftStorage : IDisposable
             return;
         if (_received is { } received && received.Position.Index <= _context.Snapshots.Newest)
         {
-            received.Delete(); // the log was faster: it is of no use any more, and would keep its key
+            received.Delete(); // a newer snapshot has superseded it, and it would keep its key in use
             _received = null;
         }
         _context.Snapshots.WithKeyIds(ofSnapshots => _context.Home.Keys.Retain(
@@ -209,7 +209,6 @@ internal sealed class RaftStorage : IDisposable
     }
 }
 
-/// <summary>What a member finds on its disk.</summary>
-/// <param name="State">what a Raft core begins with</param>
-/// <param name="Snapshot">what the state machine begins with; null: with nothing</param>
+/// <param name="State">the initial state of the Raft core</param>
+/// <param name="Snapshot">the initial state of the state machine; null for an empty one</param>
 internal sealed record OpenedStorage(RaftStorage Storage, RecoveredState State, StoredSnapshot? Snapshot);

@@ -2,14 +2,14 @@ using System.Buffers.Binary;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A piece of a snapshot in the file that collects them: a header of 36 bytes, the sealed bytes.</summary>
+/// <summary>A snapshot chunk in the receive file: a 36-byte header followed by the encrypted bytes.</summary>
 /// <remarks>
 /// Little-endian: term u64 · bytes of the whole i64 · offset i64 · stored length u32 · CRC-32C of what is stored ·
-/// CRC-32C of the 32 bytes before. Sealed bytes are bound to the first 24 bytes.
+/// CRC-32C of the 32 bytes before. The first 24 bytes are the encryption's associated data.
 /// </remarks>
-/// <param name="Term">of the snapshot's position</param>
+/// <param name="Term">the term of the snapshot's position</param>
 /// <param name="Total">bytes of the whole snapshot</param>
-/// <param name="Offset">where the piece belongs</param>
+/// <param name="Offset">the chunk's offset in the snapshot</param>
 internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offset)
 {
     public const int HeaderSize = 36;
@@ -32,8 +32,8 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
         BinaryPrimitives.WriteUInt32LittleEndian(target[CheckedSize..], Crc32C.Of(target[..CheckedSize]));
     }
 
-    /// <summary>The next piece of the file and its bytes; false where no intact one follows.</summary>
-    /// <param name="at">moved behind the piece</param>
+    /// <summary>Reads the next chunk; false if no intact one follows.</summary>
+    /// <param name="at">advanced past the chunk</param>
     public static bool TryRead(FileWindow window, ref long at, RecordCipher cipher, out ReceivedBytes piece)
     {
         piece = default;

@@ -3,10 +3,10 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A snapshot of which parts have come from the leader, collected in a file beside the log.</summary>
+/// <summary>A snapshot that is being received from the leader, collected in a file beside the log.</summary>
 /// <remarks>
-/// <see cref="SealedHeader"/> whose number is the index, then <see cref="ReceivedChunk"/>s in order. What is damaged is
-/// cut off: it comes again. When the snapshot is complete it is written anew as a <see cref="SnapshotFile"/>.
+/// <see cref="SealedHeader"/> whose number is the index, then <see cref="ReceivedChunk"/>s in order. Damaged chunks are
+/// truncated and received again. The complete snapshot is rewritten as a <see cref="SnapshotFile"/>.
 /// </remarks>
 internal sealed class ReceivedSnapshot : IDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class ReceivedSnapshot : IDisposable
 
     public ulong KeyId { get; }
 
-    /// <summary>Begins anew; what was there for the same index is dropped.</summary>
+    /// <summary>Starts a new file, replacing any for the same index.</summary>
     public static ReceivedSnapshot Begin(LogHome home, Message.SnapshotChunk chunk)
     {
         var path = DataFiles.Receive(home.Directory, chunk.Position.Index);
@@ -51,8 +51,8 @@ internal sealed class ReceivedSnapshot : IDisposable
         return received;
     }
 
-    /// <summary>Finds what a former life received, and deletes what can no longer be of use.</summary>
-    /// <param name="newest">index of the newest snapshot in place</param>
+    /// <summary>Reopens a partial snapshot from before a restart, and deletes obsolete ones.</summary>
+    /// <param name="newest">the index of the latest installed snapshot</param>
     public static ReceivedSnapshot? Recover(LogHome home, ulong newest)
     {
         ReceivedSnapshot? found = null;
@@ -65,7 +65,7 @@ internal sealed class ReceivedSnapshot : IDisposable
         return found;
     }
 
-    /// <summary>Returns when the piece is durable.</summary>
+    /// <summary>Returns when the chunk is durable.</summary>
     public void Append(Message.SnapshotChunk chunk)
     {
         Invariant.Require(chunk.Position == Position && chunk.Total == Total, "one snapshot at a time");
@@ -144,7 +144,7 @@ internal sealed class ReceivedSnapshot : IDisposable
     private void CutTo(long end, long length)
     {
         _home.Disk.SetLength(_file, end);
-        _home.Disk.Flush(_file); // what is behind the end must not come back under the next piece
+        _home.Disk.Flush(_file); // truncated data must not reappear under the next chunk after a crash
         _end = end;
         Length = length;
     }

@@ -4,13 +4,13 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Encrypts the pieces of a file that grows, or is cut and grows again.</summary>
+/// <summary>Encrypts the records of a file that is appended to and may be truncated.</summary>
 /// <remarks>
-/// A sealed piece is its nonce (12 bytes), the ciphertext, the tag (16 bytes). The nonce is 8 random bytes, drawn each
-/// time that the file is opened for writing, and a counter (u32): it does not come again when a cut or a crash makes
-/// the same place be written twice, nor when a copy of the directory is put back.
+/// A sealed record is a nonce (12 bytes), the ciphertext and a tag (16 bytes). The nonce is 8 random bytes, drawn each
+/// time that the file is opened for writing, and a counter (u32). It therefore does not repeat when an offset is
+/// rewritten after truncation or a crash, or when a copy of the directory is restored.
 /// </remarks>
-/// <param name="cipher">null: the pieces are plain, which can be read but not written</param>
+/// <param name="cipher">null for unencrypted records, which can be read but not written</param>
 internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
 {
     public const int Overhead = AtRestCipher.NonceSize + AtRestCipher.TagSize;
@@ -18,7 +18,7 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
     private readonly byte[] _nonce = new byte[AtRestCipher.NonceSize];
     private uint _left;
 
-    /// <summary>For a file that is opened for writing: another one can only read.</summary>
+    /// <summary>Creates a cipher that can also seal. Other instances can only read.</summary>
     public static RecordCipher ForWriting(AtRestCipher cipher, Action<Span<byte>> random)
     {
         var result = new RecordCipher(cipher) { _left = uint.MaxValue };
@@ -35,7 +35,7 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
         cipher.Seal(_nonce, plain, target[_nonce.Length..], associated);
     }
 
-    /// <summary>The plain bytes; null when they are not what was sealed.</summary>
+    /// <summary>Returns the plaintext; null if authentication fails.</summary>
     public byte[]? Open(ReadOnlySpan<byte> piece, ReadOnlySpan<byte> associated)
     {
         if (cipher is null)

@@ -3,13 +3,13 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>How one entry lies in a segment: a header of 40 bytes, the sealed payload, and one end mark.</summary>
+/// <summary>The layout of one entry in a segment: a 40-byte header, the sealed payload and an end mark.</summary>
 /// <remarks>
 /// Little-endian: mark u8 · kind u8 · zero u16 · stored length u32 · term u64 · index u64 · batch offset u64 ·
-/// CRC-32C of the stored payload · CRC-32C of the 36 bytes before. A header with a checksum of its own tells a damaged
-/// length from a short file. Neither mark is zero, so a record whose first or last sector never reached the disk shows
-/// it. What is stored is the payload as <see cref="RecordCipher"/> seals it, bound to kind, term and index; the
-/// checksum over it lets damage be told from tampering, and without the key. In format 1 it is the payload itself.
+/// CRC-32C of the stored payload · CRC-32C of the 36 bytes before. The header checksum distinguishes a damaged length
+/// from a short file. Both marks are non-zero, so an unwritten first or last sector is detected. The payload is sealed
+/// by <see cref="RecordCipher"/>, with kind, term and index as associated data. Its checksum distinguishes damage from
+/// tampering and needs no key. Format 1 stores the payload unencrypted.
 /// </remarks>
 internal static class RecordFormat
 {
@@ -25,7 +25,7 @@ internal static class RecordFormat
     public static int Size(in LogEntry entry) => Overhead + RecordCipher.Overhead + entry.Payload.Length;
 
     /// <param name="target">as long as <see cref="Size"/></param>
-    /// <param name="batchOffset">where in the segment the write began that this record is part of</param>
+    /// <param name="batchOffset">the segment offset at which this record's batch begins</param>
     public static void Write(Span<byte> target, in LogEntry entry, long batchOffset, RecordCipher cipher)
     {
         var stored = target[HeaderSize..^1];
@@ -68,7 +68,7 @@ internal static class RecordFormat
     public static bool BodyIsIntact(ReadOnlySpan<byte> record, in RecordHeader header) =>
         record[^1] == EndMark && Crc32C.Of(record[HeaderSize..^1]) == header.StoredCrc;
 
-    /// <summary>The payload; null when it is not what was sealed for this place in the log.</summary>
+    /// <summary>Decrypts the payload; null if it fails authentication for this log position.</summary>
     /// <param name="record">an intact record</param>
     public static byte[]? Payload(ReadOnlySpan<byte> record, in RecordHeader header, RecordCipher cipher)
     {
@@ -85,7 +85,6 @@ internal static class RecordFormat
     }
 }
 
-/// <summary>What an intact record header says.</summary>
 internal readonly record struct RecordHeader
 {
     public required EntryKind Kind { get; init; }

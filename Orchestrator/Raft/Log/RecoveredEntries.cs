@@ -2,11 +2,11 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>What a start needs of the log: all behind the snapshot, and the newest of those under it.</summary>
-/// <remarks>Those under it are for members that are only a little behind: they need no snapshot then.</remarks>
+/// <summary>Collects the entries to load at startup: all after the snapshot, and the latest that it covers.</summary>
+/// <remarks>The covered entries let a slightly lagging member catch up without a snapshot.</remarks>
 internal sealed class RecoveredEntries(ulong snapshot, RaftStorageOptions options)
 {
-    private readonly Queue<LogEntry> _under = [];
+    private readonly Queue<LogEntry> _covered = [];
     private readonly List<LogEntry> _behind = [];
     private long _bytes;
 
@@ -17,13 +17,13 @@ internal sealed class RecoveredEntries(ulong snapshot, RaftStorageOptions option
             _behind.Add(entry);
             return;
         }
-        _under.Enqueue(entry);
+        _covered.Enqueue(entry);
         _bytes += entry.Payload.Length;
-        while (_under.Count > options.KeptEntries || _bytes > options.KeptBytes)
-            _bytes -= _under.Dequeue().Payload.Length;
+        while (_covered.Count > options.KeptEntries || _bytes > options.KeptBytes)
+            _bytes -= _covered.Dequeue().Payload.Length;
     }
 
     /// <summary>Entries that are in the log after its recovery.</summary>
     public ImmutableArray<LogEntry> In(DurableLog log) =>
-        [.. _under.Concat(_behind).Where(entry => entry.Index >= log.FirstIndex && entry.Index <= log.LastIndex)];
+        [.. _covered.Concat(_behind).Where(entry => entry.Index >= log.FirstIndex && entry.Index <= log.LastIndex)];
 }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A file that is written once, encrypted in frames, and read from any place.</summary>
+/// <summary>A write-once file that is encrypted in frames and supports random access.</summary>
 /// <remarks>
 /// <see cref="SealedHeader"/> whose number is the plain length, then frames of 64 KiB, the last one shorter: ciphertext
 /// and tag (16 bytes). A frame's nonce is its number, for the file's key is used by this one file alone; the tag also

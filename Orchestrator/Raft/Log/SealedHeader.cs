@@ -3,13 +3,13 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>The first 64 bytes of an encrypted file: which key, and the salt that makes it this file's own.</summary>
+/// <summary>The first 64 bytes of an encrypted file, with the key ID and the per-file salt.</summary>
 /// <remarks>
-/// File header, a number (u64), key id (u64), salt (24 bytes), CRC-32C of these, end mark. File header and number take
-/// part in the file's key: a file under another's name or kind cannot be read.
+/// File header, a number (u64), key id (u64), salt (24 bytes), CRC-32C of these, end mark. File header and number are
+/// inputs to the key derivation, so a file cannot be passed off under another name or kind.
 /// </remarks>
-/// <param name="Number">what the kind of file makes of it</param>
-/// <param name="KeyId">of the long-lived key; 0: not encrypted (format 1)</param>
+/// <param name="Number">its meaning depends on the kind of file</param>
+/// <param name="KeyId">the ID of the long-lived key; 0 if not encrypted (format 1)</param>
 internal sealed record SealedHeader(ulong Number, ulong KeyId, ReadOnlyMemory<byte> Bytes)
 {
     public const int Size = 64;

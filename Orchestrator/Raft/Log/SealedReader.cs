@@ -2,7 +2,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Reads a <see cref="SealedFile"/> from any place.</summary>
+/// <summary>A random-access reader for a <see cref="SealedFile"/>.</summary>
 internal sealed class SealedReader : IDisposable
 {
     private readonly FileWindow _window;
@@ -17,10 +17,10 @@ internal sealed class SealedReader : IDisposable
         Length = length;
     }
 
-    /// <summary>Plain bytes.</summary>
+    /// <summary>The plaintext length.</summary>
     public long Length { get; }
 
-    /// <summary>Null when the header is damaged or the file is not as long as it says. Takes the window.</summary>
+    /// <summary>Null if the header is damaged or the length is wrong. The reader owns the window.</summary>
     /// <exception cref="LogException">the key is not there</exception>
     public static SealedReader? Open(FileWindow window, ReadOnlySpan<byte> kind, LogKeys keys)
     {
@@ -30,7 +30,7 @@ internal sealed class SealedReader : IDisposable
         return new SealedReader(window, header.Cipher(keys, window.Path), (long)header.Number);
     }
 
-    /// <summary>False when a frame is not what was written there.</summary>
+    /// <summary>False if a frame fails authentication.</summary>
     /// <param name="target">all of it lies within <see cref="Length"/></param>
     public bool TryRead(long offset, Span<byte> target)
     {

@@ -29,7 +29,7 @@ internal sealed class SegmentFile : IDisposable
         {
             var header = SegmentHeader.Read(window, firstIndex)
                 ?? throw Corruption.At(window.Path, 0, "the segment header is damaged");
-            window.IgnoreZeros(header.Bytes.Length); // room for records: none of them ends with a zero
+            window.IgnoreZeros(header.Bytes.Length); // preallocated space; no record ends with a zero
             var cipher = header.KeyId == 0 ? null : header.Cipher(home.Keys, window.Path);
             return new SegmentFile(window, header, new RecordCipher(cipher));
         }
@@ -48,5 +48,5 @@ internal sealed class SegmentFile : IDisposable
 }
 
 /// <param name="First">index of its first entry</param>
-/// <param name="KeyId">of the key it is encrypted with; 0 = none</param>
+/// <param name="KeyId">the ID of its encryption key; 0 = none</param>
 internal readonly record struct Segment(ulong First, ulong KeyId);

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>What a segment begins with: a <see cref="SealedHeader"/> whose number is the first index.</summary>
+/// <summary>A segment's header: a <see cref="SealedHeader"/> whose number is the first index.</summary>
 /// <remarks>
 /// It is flushed before the first record is written. In format 1 it had 32 bytes: file header, first index (u64),
 /// CRC-32C of these, end mark; such segments are read and never appended to.
@@ -24,7 +24,7 @@ internal static class SegmentHeader
         return header?.Number == firstIndex ? header : null;
     }
 
-    /// <summary>Whether a crash came while the header was written: then there never was a record.</summary>
+    /// <summary>Whether a crash interrupted the header write. Such a segment never had a record.</summary>
     public static bool IsTorn(FileWindow window)
     {
         var bytes = window.Peek(0, SealedHeader.Size);

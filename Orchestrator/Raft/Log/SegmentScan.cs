@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Reads a segment from its first record to its end, or to the place where a crash cut it.</summary>
+/// <summary>Reads a segment from its first record to its end or torn tail.</summary>
 /// <param name="lastTerm">term of the entry before, 0 when it is not known</param>
 internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
 {
@@ -18,7 +18,7 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
     /// <summary>Where the batch of the last intact record began.</summary>
     public long LastBatch { get; private set; } = file.RecordsOffset;
 
-    /// <returns>false when there are bytes behind <see cref="End"/>, which a crash explains</returns>
+    /// <returns>false if a torn tail follows <see cref="End"/></returns>
     /// <exception cref="LogException">bytes are damaged in a way that no crash explains</exception>
     public bool Read(bool isLast, Action<LogEntry> replay)
     {

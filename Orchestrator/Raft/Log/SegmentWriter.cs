@@ -37,7 +37,7 @@ internal sealed class SegmentWriter : IDisposable
         return writer;
     }
 
-    /// <param name="end">of the last record that stays; behind it nothing is kept</param>
+    /// <param name="end">the end of the last record to keep; the file is truncated there</param>
     public static SegmentWriter Reopen(LogHome home, SegmentFile file, long end)
     {
         var writer = Make(home, home.Disk.Open(file.Window.Path), file.Header);
@@ -58,12 +58,12 @@ internal sealed class SegmentWriter : IDisposable
         End += records.Length;
     }
 
-    /// <summary>Writes what is there already.</summary>
+    /// <summary>Writes existing bytes again, so that the next flush includes them.</summary>
     public void Rewrite(long offset, ReadOnlySpan<byte> bytes) => _disk.Write(_file, offset, bytes);
 
     public void Flush() => _disk.Flush(_file);
 
-    /// <summary>Leaves out what is behind the last record.</summary>
+    /// <summary>Truncates the file after the last record.</summary>
     public void Trim() => SetLength(End);
 
     public void Dispose()

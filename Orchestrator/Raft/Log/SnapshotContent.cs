@@ -5,7 +5,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A snapshot as it travels between members: a header of 64 bytes, the members, the state.</summary>
+/// <summary>A snapshot as it is sent between members: a 64-byte header, the membership and the state.</summary>
 /// <remarks>
 /// File header, index u64, term u64, length of the state u64, length of the members u32, CRC-32C of the members, of the
 /// state, 8 zero bytes, CRC-32C of the 60 bytes before. On the disk it lies in a <see cref="SealedFile"/>. Format 1:
@@ -42,7 +42,7 @@ internal static class SnapshotContent
         });
     }
 
-    /// <summary>Null when any byte is not what was written.</summary>
+    /// <summary>Null if the content is corrupt.</summary>
     /// <exception cref="LogException">a newer program wrote it</exception>
     public static StoredSnapshot? Parse(ReadOnlyMemory<byte> content, string path)
     {
@@ -77,7 +77,7 @@ internal static class SnapshotContent
     }
 
     /// <param name="file">the whole file</param>
-    /// <param name="membership">what the file does not say</param>
+    /// <param name="membership">supplied by the caller, because format 1 does not store it</param>
     public static StoredSnapshot? ParseFirstFormat(ReadOnlyMemory<byte> file, Membership membership)
     {
         var bytes = file.Span;
@@ -106,6 +106,6 @@ internal static class SnapshotContent
         BinaryPrimitives.ReadUInt64LittleEndian(header[16..]), BinaryPrimitives.ReadUInt64LittleEndian(header[24..]));
 }
 
-/// <summary>The state as of a place in the log.</summary>
+/// <summary>The state as of a log position.</summary>
 /// <param name="Membership">as of <paramref name="Position"/></param>
 internal sealed record StoredSnapshot(LogPosition Position, Membership Membership, ReadOnlyMemory<byte> State);

@@ -6,7 +6,7 @@ namespace Orchestrator.Raft.Log;
 internal static class SnapshotFile
 {
     /// <summary>Null when the file is damaged or stands for another index.</summary>
-    /// <param name="first">members as of a snapshot of format 1</param>
+    /// <param name="first">the membership to assume for a format 1 snapshot</param>
     /// <exception cref="LogException">it cannot be read, its key is not there, or a newer program wrote it</exception>
     public static StoredSnapshot? Load(LogHome home, ulong index, Membership first)
     {
@@ -23,7 +23,7 @@ internal static class SnapshotFile
         AtomicFile.Write(home.Disk, DataFiles.Snapshot(home.Directory, index),
             file => SealedFile.Seal(FileHeader.Snapshot, content, home.Keys, file));
 
-    /// <summary>For reading in pieces; null when it is damaged.</summary>
+    /// <summary>Opens the snapshot for reading in chunks; null if it is damaged.</summary>
     public static SealedReader? OpenContent(LogHome home, string path)
     {
         var window = new FileWindow(path);
@@ -45,7 +45,7 @@ internal static class SnapshotFile
         return FileHeader.ReadVersion(window.Peek(0, FileHeader.Size), FileHeader.Snapshot, path) == 1;
     }
 
-    /// <summary>Of the key it is encrypted with; 0 when it is not, or damaged.</summary>
+    /// <summary>The ID of the file's encryption key; 0 if the file is unencrypted or damaged.</summary>
     public static ulong KeyId(string path)
     {
         using var window = new FileWindow(path);

@@ -17,11 +17,11 @@ internal sealed partial class SnapshotFiles(LogHome home)
     /// <summary>Index of the newest durable snapshot, 0 when there is none.</summary>
     public ulong Newest => Volatile.Read(ref _newest);
 
-    /// <summary>The log is not needed for any start through this index: the older snapshot's, or 0.</summary>
+    /// <summary>The last log index that recovery does not need: the older snapshot's index, or 0.</summary>
     public ulong Removable => Indexes() is [.., var older, _] ? older : 0;
 
     /// <summary>The newest snapshot that can be read, and which newer ones cannot.</summary>
-    /// <param name="first">members as of snapshots of format 1; snapshots of another incarnation do not count</param>
+    /// <param name="first">the membership for format 1 snapshots; snapshots of another incarnation are ignored</param>
     public LoadedSnapshot Load(Membership first)
     {
         var damaged = ImmutableArray.CreateBuilder<ulong>();
@@ -38,8 +38,8 @@ internal sealed partial class SnapshotFiles(LogHome home)
         return new LoadedSnapshot(null, damaged.ToImmutable());
     }
 
-    /// <summary>Renames damaged snapshots, so that they do not count. Only after the log made up for them.</summary>
-    public void PutAside(ImmutableArray<ulong> damaged)
+    /// <summary>Quarantines damaged snapshots. Call only after the log has been verified to cover them.</summary>
+    public void QuarantineDamaged(ImmutableArray<ulong> damaged)
     {
         foreach (var path in damaged.Select(index => DataFiles.Snapshot(home.Directory, index)))
             home.Disk.Rename(path, path + DataFiles.DamagedSuffix);
@@ -61,7 +61,7 @@ internal sealed partial class SnapshotFiles(LogHome home)
         }
     }
 
-    /// <summary>Deletes snapshots of another incarnation: a recovery by force began there, or replaced it.</summary>
+    /// <summary>Deletes snapshots of another incarnation, left by an interrupted or finished forced recovery.</summary>
     public void DropForeign(Membership first)
     {
         foreach (var index in Indexes().Where(index => IsForeign(index, first)))
@@ -72,7 +72,7 @@ internal sealed partial class SnapshotFiles(LogHome home)
         }
     }
 
-    /// <summary>Writes snapshots of format 1 anew, with members and encrypted.</summary>
+    /// <summary>Rewrites format 1 snapshots, encrypted and with the membership.</summary>
     public void Upgrade(Membership first)
     {
         foreach (var index in Indexes().Where(i => SnapshotFile.IsFirstFormat(DataFiles.Snapshot(home.Directory, i))))

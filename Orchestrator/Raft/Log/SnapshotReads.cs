@@ -3,17 +3,17 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>
-/// Reads the snapshots that others wait for, in pieces. A file stays open from one piece to the next, also when it is
-/// deleted meanwhile: members that began at different times each get theirs to the end.
+/// Reads snapshot chunks for peers. A file stays open between chunks even if it is deleted, so that transfers which
+/// began at different times can each finish.
 /// </summary>
 internal sealed class SnapshotReads(LogHome home) : IDisposable
 {
-    /// <summary>Each may hold a deleted file on the disk; the one that was not read for longest goes.</summary>
-    private const int MostOpen = 4;
+    /// <summary>Each open file may pin the disk space of a deleted one. The least recently read is closed.</summary>
+    private const int MaxOpen = 4;
 
     private readonly Lock _gate = new();
 
-    /// <summary>The one that was read last is the last.</summary>
+    /// <summary>Least recently read first.</summary>
     private readonly List<OpenSnapshot> _open = [];
 
     /// <summary>Null when there is no such snapshot.</summary>
@@ -31,7 +31,7 @@ internal sealed class SnapshotReads(LogHome home) : IDisposable
             var bytes = new byte[Math.Min(max, reader.Length - offset)];
             if (reader.TryRead(offset, bytes))
                 return new SnapshotPiece(bytes, reader.Length, snapshot.Membership);
-            Close(snapshot); // another one may take its place
+            Close(snapshot); // a new file may replace it
             throw Damaged(DataFiles.Snapshot(home.Directory, position.Index));
         }
     }
@@ -55,7 +55,7 @@ internal sealed class SnapshotReads(LogHome home) : IDisposable
         var path = DataFiles.Snapshot(home.Directory, index);
         if (!File.Exists(path))
             return null;
-        if (_open.Count == MostOpen)
+        if (_open.Count == MaxOpen)
             Close(_open[0]);
         var reader = SnapshotFile.OpenContent(home, path) ?? throw Damaged(path);
         if (SnapshotContent.ReadMembership(reader) is { } membership)

@@ -5,7 +5,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Opens or makes the directory of one member.</summary>
+/// <summary>Opens or creates a member's directory.</summary>
 internal sealed class StorageOpening
 {
     private readonly RaftStorageOptions _options;
@@ -60,16 +60,16 @@ internal sealed class StorageOpening
         LogDirectory.Clean(_disk, _directory);
         var loaded = LoadMember();
         var member = loaded?.Member ?? NewMember;
-        var isPresentFormat = loaded is { IsFirstFormat: false };
-        var home = Home(mayCreateKeys: !isPresentFormat, logger);
+        var isCurrentFormat = loaded is { IsFirstFormat: false };
+        var home = Home(mayCreateKeys: !isCurrentFormat, logger);
         var snapshots = new SnapshotFiles(home);
         var snapshot = snapshots.Load(member.First);
         var entries = new RecoveredEntries(snapshot.Start.Snapshot.Index, _options);
         var log = DurableLog.Open(home, snapshot.Start, entries.Add);
-        if (!isPresentFormat)
-            _memberFile.Save(member); // before snapshots are written anew, so that all have the same member id
+        if (!isCurrentFormat)
+            _memberFile.Save(member); // before snapshots are rewritten, so that all have the same member ID
         snapshots.Upgrade(member.First);
-        snapshots.PutAside(snapshot.Damaged);
+        snapshots.QuarantineDamaged(snapshot.Damaged);
         snapshots.DropKeyless();
         snapshots.DropForeign(member.First);
         var context = new StorageContext
@@ -119,7 +119,6 @@ internal sealed class StorageOpening
     };
 }
 
-/// <summary>What an open directory consists of.</summary>
 internal sealed record StorageContext
 {
     public required LogHome Home { get; init; }
@@ -129,6 +128,6 @@ internal sealed record StorageContext
     public required SnapshotFiles Snapshots { get; init; }
     public required DurableLog Log { get; init; }
 
-    /// <summary>What a former life received of a snapshot.</summary>
+    /// <summary>A partial snapshot received before the restart.</summary>
     public required ReceivedSnapshot? Received { get; init; }
 }

@@ -2,27 +2,26 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>The way to the other members. Everything may be lost, late or doubled; nothing blocks.</summary>
+/// <summary>The non-blocking transport to peers. Messages may be lost, delayed or duplicated.</summary>
 internal interface IPeerTransport
 {
-    /// <summary>Says who this member is, once, before anything else.</summary>
-    /// <param name="format">newest of commands that this member reads; told to the others</param>
+    /// <summary>Sets this member's identity. Call it once, before any other method.</summary>
+    /// <param name="format">the latest command format that this member reads; announced to peers</param>
     /// <param name="lost">called, on any thread, when the connection to a member breaks</param>
     void Attach(MemberId self, ulong incarnation, int format, Action<MemberId> lost);
 
-    /// <summary>From now on these are the members, with these addresses; removed is who is so for ever.</summary>
+    /// <summary>Sets the peers and their addresses. The removed list contains only permanent removals.</summary>
     void Follow(Membership membership);
 
-    /// <summary>Queues the message, or drops it when too much waits for that member.</summary>
+    /// <summary>Queues the message, or drops it if the peer's queue is full.</summary>
     void Send(Message message);
 
     PeerLink LinkTo(MemberId member);
 }
 
-/// <param name="IsUp">a connection stands</param>
-/// <param name="Problem">why not, for people; empty when nothing is known to be wrong</param>
+/// <param name="Problem">why the link is down, for display; empty if no problem is known</param>
 internal readonly record struct PeerLink(bool IsUp, string Problem)
 {
-    /// <summary>Newest of commands that it reads, by its own word; 0 unless it is connected to this one.</summary>
+    /// <summary>The latest command format that the peer announced; 0 unless it is connected to this member.</summary>
     public int Format { get; init; }
 }

@@ -2,22 +2,22 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>For a group of one.</summary>
+/// <summary>The no-op transport of a single-member group.</summary>
 internal sealed class NoPeers : IPeerTransport
 {
     public void Attach(MemberId self, ulong incarnation, int format, Action<MemberId> lost)
     {
-        // There is nobody to lose.
+        // No connections can break.
     }
 
     public void Follow(Membership membership)
     {
-        // There is nobody to reach.
+        // No peers to connect to.
     }
 
     public void Send(Message message)
     {
-        // There is nobody to hear it.
+        // No peers to send to.
     }
 
     public PeerLink LinkTo(MemberId member) => new(false, "this manager has no connections to other managers");

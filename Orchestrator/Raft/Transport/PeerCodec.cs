@@ -3,15 +3,15 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>Messages of the core as frames of the wire.</summary>
+/// <summary>Converts between Raft messages and wire frames.</summary>
 internal static class PeerCodec
 {
-    /// <summary>More than this is never announced for a frame's slots besides payloads.</summary>
+    /// <summary>An upper bound for a frame's size without its payloads.</summary>
     private const int FrameOverhead = 128;
 
     private const int EntryOverhead = 24;
 
-    /// <summary>About as many bytes as the message takes in memory and on the wire.</summary>
+    /// <summary>The message's approximate size in bytes, in memory and on the wire.</summary>
     public static int SizeOf(Message message) => FrameOverhead + message switch
     {
         Message.Append append => SizeOf(append.Entries),
@@ -52,7 +52,7 @@ internal static class PeerCodec
     }
 
     /// <returns>null for a kind that a newer version may know</returns>
-    /// <exception cref="InvalidDataException">no sensible message</exception>
+    /// <exception cref="InvalidDataException">the frame is invalid</exception>
     public static Message? ToMessage(PeerFrame frame, MemberId from, MemberId to)
     {
         var position = new LogPosition(frame.Index, frame.IndexTerm);

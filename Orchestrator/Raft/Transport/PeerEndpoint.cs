@@ -8,13 +8,13 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>What the cluster's port serves to other managers: <see cref="PeerHello.Path"/>.</summary>
+/// <summary>Serves other managers' Raft streams at <see cref="PeerHello.Path"/>.</summary>
 internal static partial class PeerEndpoint
 {
     private static readonly TimeSpan HelloTimeout = TimeSpan.FromSeconds(10);
 
-    /// <param name="routes">of the cluster's port only</param>
-    /// <param name="receiver">null while this host takes no part in the managers' group</param>
+    /// <param name="routes">the cluster port's routes only</param>
+    /// <param name="receiver">returns null while this host is not a Raft member</param>
     public static void Map(IEndpointRouteBuilder routes, Func<PeerReceiver?> receiver, ILogger logger) =>
         routes.MapPost(PeerHello.Path, context => ServeAsync(context, receiver(), logger))
             .Requires(Verb.Create, "raft-stream");
@@ -45,7 +45,7 @@ internal static partial class PeerEndpoint
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            context.Abort(); // the connection is gone; the sender makes a new one
+            context.Abort(); // the connection broke; the sender reconnects
         }
     }
 

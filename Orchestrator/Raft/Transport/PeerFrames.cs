@@ -8,7 +8,7 @@ namespace Orchestrator.Raft.Transport;
 public sealed record PeerHello
 {
     /// <summary>
-    /// POST: <see cref="PeerHello"/>, then any number of <see cref="PeerFrame"/>. The answer has no body.
+    /// POST: <see cref="PeerHello"/>, then any number of <see cref="PeerFrame"/>. The response has no body.
     /// </summary>
     public const string Path = "/swarmnet/v1/raft";
 
@@ -26,17 +26,15 @@ public sealed record PeerHello
     [Key(3)] public ulong Incarnation { get; init; }
 
     /// <summary>
-    /// Where the sender takes answers, <c>ip:port</c>: a receiver whose log is behind does not know it. May be empty.
+    /// The sender's <c>ip:port</c> for replies, which a receiver with a lagging log may not know. May be empty.
     /// </summary>
     [Key(4)] public string Address { get; init; } = "";
 
-    /// <summary>
-    /// Newest format of commands that the sender reads. Only the first release does not say it: it reads this one.
-    /// </summary>
+    /// <summary>The latest command format that the sender reads. The default is for the first release.</summary>
     [Key(5)] public int Format { get; init; } = 4;
 }
 
-/// <summary>One message. Each kind uses the slots that it needs.</summary>
+/// <summary>One message. Each kind uses only some of the fields.</summary>
 [MessagePackObject]
 public sealed record PeerFrame
 {
@@ -44,7 +42,7 @@ public sealed record PeerFrame
 
     [Key(1)] public ulong Term { get; init; }
 
-    /// <summary>The position that the kind speaks of; of a read's answer only the index.</summary>
+    /// <summary>The index of the message's log position. A ReadIndex reply has an index but no index term.</summary>
     [Key(2)] public ulong Index { get; init; }
 
     [Key(3)] public ulong IndexTerm { get; init; }
@@ -55,13 +53,13 @@ public sealed record PeerFrame
 
     [Key(6)] public ulong Ticket { get; init; }
 
-    /// <summary>Granted, accepted, installed; of a request for a vote: the leader wants it.</summary>
+    /// <summary>Granted, accepted or installed. In a vote request: part of a leadership transfer.</summary>
     [Key(7)] public bool Yes { get; init; }
 
-    /// <summary>Behind the position, without gaps.</summary>
+    /// <summary>Contiguous entries after the position.</summary>
     [Key(8)] public ImmutableArray<PeerEntry> Entries { get; init; } = [];
 
-    /// <summary>Of a snapshot, or a command.</summary>
+    /// <summary>A snapshot chunk or a forwarded command.</summary>
     [Key(9)] public ReadOnlyMemory<byte> Bytes { get; init; }
 
     [Key(10)] public long Offset { get; init; }
@@ -78,7 +76,7 @@ public sealed record PeerFrame
     [Key(15)] public ulong Acknowledged { get; init; }
 }
 
-/// <summary>An entry of the log; its index follows from its place.</summary>
+/// <summary>A log entry. Its index follows from its position in the frame.</summary>
 [MessagePackObject]
 public sealed record PeerEntry
 {

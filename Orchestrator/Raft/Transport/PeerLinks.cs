@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>What a manager tells another one that looks for what is wrong.</summary>
+/// <summary>A manager's clock and peer connectivity, for diagnostics by another manager.</summary>
 [MessagePackObject]
 public sealed record PeerLinks
 {
@@ -11,9 +11,9 @@ public sealed record PeerLinks
 
     public const int MaxBytes = 64 * 1024;
 
-    /// <summary>By its clock, when it answered.</summary>
+    /// <summary>The responder's clock at the time of the response.</summary>
     [Key(0)] public DateTimeOffset Now { get; init; }
 
-    /// <summary>Ids of the members that its messages reach; of a leader: and that answer.</summary>
+    /// <summary>The IDs of the members that it is connected to. A leader lists only those that also respond.</summary>
     [Key(1)] public ImmutableArray<ulong> Reached { get; init; } = [];
 }

@@ -8,21 +8,21 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>What the cluster's port serves to a manager that looks for a fault: <see cref="PeerLinks"/>.</summary>
+/// <summary>Serves <see cref="PeerLinks"/> to other managers.</summary>
 internal static class PeerLinksEndpoint
 {
-    /// <param name="routes">of the cluster's port only</param>
-    /// <param name="status">null while this host takes no part in the managers' group</param>
-    /// <param name="isManager">whether a node with a manager's certificate is a manager still</param>
+    /// <param name="routes">the cluster port's routes only</param>
+    /// <param name="status">returns null while this host is not a Raft member</param>
+    /// <param name="isManager">whether a node with a manager's certificate is still a manager</param>
     public static void Map(
         IEndpointRouteBuilder routes, Func<MemberStatus?> status, Func<PeerIdentity, bool> isManager,
         TimeProvider time) =>
-        routes.MapGet(PeerLinks.Path, http => AnswerAsync(http, isManager(ClusterCall.PeerOf(http)), status(), time))
+        routes.MapGet(PeerLinks.Path, http => ServeAsync(http, isManager(ClusterCall.PeerOf(http)), status(), time))
             .Requires(Verb.Read, "raft-link");
 
-    private static async Task AnswerAsync(HttpContext context, bool mayAsk, MemberStatus? status, TimeProvider time)
+    private static async Task ServeAsync(HttpContext context, bool isAllowed, MemberStatus? status, TimeProvider time)
     {
-        if (!mayAsk)
+        if (!isAllowed)
         {
             context.Response.StatusCode = StatusCodes.Status403Forbidden;
             return;

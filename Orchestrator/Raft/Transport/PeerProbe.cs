@@ -4,13 +4,13 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>Asks another manager for its links and its clock.</summary>
+/// <summary>Queries another manager's peer connectivity and clock.</summary>
 internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
 
     /// <param name="address"><c>ip:port</c></param>
-    /// <returns>null when it does not answer in time, or not with its links</returns>
+    /// <returns>null on a timeout, an error or an invalid response</returns>
     public async Task<ProbedPeer?> AskAsync(string address, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(Limit, time);
@@ -24,12 +24,12 @@ internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
                 DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
                 MaxResponseContentBufferSize = PeerLinks.MaxBytes,
             };
-            // The handshake takes its time once: only the second answer is timed.
+            // The first request includes the handshake, so only the second is timed.
             await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), either.Token);
             var start = time.GetTimestamp();
-            var answer = await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), either.Token);
+            var body = await client.GetByteArrayAsync(new Uri(PeerLinks.Path, UriKind.Relative), either.Token);
             var roundTrip = time.GetElapsedTime(start);
-            var links = RecordSerializer.Deserialize<PeerLinks>(answer);
+            var links = RecordSerializer.Deserialize<PeerLinks>(body);
             return new ProbedPeer(links, links.Now - (time.GetUtcNow() - (roundTrip / 2)), roundTrip);
         }
         catch (Exception e) when (e is HttpRequestException or InvalidDataException or UriFormatException)
@@ -43,5 +43,5 @@ internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
     }
 }
 
-/// <param name="Ahead">how far its clock is ahead of this one, if the answer took as long as the question</param>
+/// <param name="Ahead">the peer's clock offset from the local clock, assuming symmetric latency</param>
 internal sealed record ProbedPeer(PeerLinks Links, TimeSpan Ahead, TimeSpan RoundTrip);

@@ -3,9 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>
-/// What waits to be sent to one member. When it is full, new messages are dropped: the core repeats itself.
-/// </summary>
+/// <summary>The send queue of one peer. When it is full, new messages are dropped; Raft retransmits.</summary>
 internal sealed class PeerQueue(PeerOptions options)
 {
     private readonly Channel<Message> _channel = Channel.CreateBounded<Message>(
@@ -14,7 +12,7 @@ internal sealed class PeerQueue(PeerOptions options)
     private long _bytes;
     private long _dropped;
 
-    /// <summary>Of the messages that wait.</summary>
+    /// <summary>The total size of the queued messages.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     public int Count => _channel.Reader.Count;
@@ -43,7 +41,7 @@ internal sealed class PeerQueue(PeerOptions options)
         return true;
     }
 
-    /// <summary>Forgets what waits: by the time that it could be sent it would be old.</summary>
+    /// <summary>Drops the queued messages, which would be stale by the time they could be sent.</summary>
     public void Clear()
     {
         while (TryTake(out _))

@@ -4,25 +4,23 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>Takes the streams of other members.</summary>
-/// <param name="self">this member, and whom it knows as the others now</param>
-/// <param name="deliver">takes a message of about so many bytes; waits while there is no room for it</param>
+/// <summary>Accepts and reads incoming streams from peers.</summary>
+/// <param name="self">returns this member's current status</param>
+/// <param name="deliver">receives a message and its approximate size; waits while the inbox is full</param>
 internal sealed class PeerReceiver(
     Func<MemberStatus> self, Func<Message, int, CancellationToken, ValueTask> deliver, PeerOptions options)
 {
-    /// <summary>Told where a member says that it is, when its stream is taken.</summary>
+    /// <summary>Called with a peer's advertised address when its stream is accepted.</summary>
     public Action<MemberId, string> Introduced { private get; init; } = (_, _) => { };
 
-    /// <summary>
-    /// Told which format of commands a member reads, when its stream begins; the result is disposed when that ends.
-    /// </summary>
+    /// <summary>Gets a peer's command format when its stream starts. The result is disposed when it ends.</summary>
     public Func<MemberId, int, IDisposable?> Connected { private get; init; } = (_, _) => null;
 
-    /// <summary>Whether a node with a manager's certificate is a manager still.</summary>
+    /// <summary>Whether a node with a manager's certificate is still a manager.</summary>
     public Func<PeerIdentity, bool> IsManager { private get; init; } = static _ => true;
 
-    /// <returns>whose stream it is</returns>
-    /// <exception cref="PeerRefusedException">the stream is not taken</exception>
+    /// <returns>the sender's identity</returns>
+    /// <exception cref="PeerRefusedException">the stream is rejected</exception>
     public PeerIdentity Check(PeerHello hello, PeerIdentity? peer)
     {
         var status = self();
@@ -43,8 +41,8 @@ internal sealed class PeerReceiver(
         return peer;
     }
 
-    /// <summary>Delivers what comes until the stream ends.</summary>
-    /// <exception cref="InvalidDataException">something else than messages came</exception>
+    /// <summary>Delivers messages until the stream ends.</summary>
+    /// <exception cref="InvalidDataException">a frame is invalid</exception>
     /// <exception cref="PeerRefusedException">the sender was removed meanwhile</exception>
     public async Task ReadAsync(Stream stream, PeerHello hello, PeerIdentity peer, CancellationToken ct)
     {
@@ -53,8 +51,8 @@ internal sealed class PeerReceiver(
         while (await FrameStream.ReadFrameAsync<PeerFrame>(stream, options.MaxFrameBytes, ct) is { } frame)
         {
             var message = PeerCodec.ToMessage(frame, from, to);
-            if (message?.MayBeFarewell() != true)
-                RefuseFormer(from, peer, self());
+            if (message?.IsAllowedAfterRemoval() != true)
+                RejectIfRemoved(from, peer, self());
             if (message is not null)
                 await deliver(message, PeerCodec.SizeOf(message), ct);
         }
@@ -62,16 +60,16 @@ internal sealed class PeerReceiver(
 
     private void CheckMember(MemberId from, PeerIdentity peer, MemberStatus status)
     {
-        RefuseFormer(from, peer, status);
-        // A member that is not known here may be a new one: the news of it is still on its way.
+        RejectIfRemoved(from, peer, status);
+        // An unknown member may be new: its membership entry may not have arrived yet.
         var known = status.Membership.Find(from) ?? status.Committed.Find(from);
         if (known is not null && known.Node != peer.NodeId.Value)
             throw new PeerRefusedException(403,
                 $"member {from} is node {known.Node}, but the certificate belongs to node {peer.NodeId}");
     }
 
-    /// <summary>Not before its removal is committed: until then the others may need it to get there.</summary>
-    private void RefuseFormer(MemberId from, PeerIdentity peer, MemberStatus status)
+    /// <summary>Rejects a removed member only once its removal is committed, which may need its vote.</summary>
+    private void RejectIfRemoved(MemberId from, PeerIdentity peer, MemberStatus status)
     {
         if (status.Removed.Contains(from))
             throw new PeerRefusedException(410,

@@ -16,7 +16,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
     private readonly Task _loop;
     private volatile string[] _addresses;
     private volatile string _address;
-    private string? _said;
+    private string? _announced;
     private volatile bool _isUp;
     private volatile string _problem = "";
 
@@ -35,12 +35,12 @@ internal sealed partial class PeerSender : IAsyncDisposable
 
     public PeerQueue Queue => _queue;
 
-    /// <summary>It was told to end, or has ended.</summary>
+    /// <summary>The sender is scheduled to stop, or has stopped.</summary>
     public bool IsLeaving { get; private set; }
 
     public bool HasEnded => _loop.IsCompleted;
 
-    /// <summary>Takes these addresses from the next connection on, if the present one is among them.</summary>
+    /// <summary>Uses these addresses from the next connection on, if they include the current one.</summary>
     public bool TryFollow(string[] addresses)
     {
         if (IsLeaving || !addresses.Contains(_address))
@@ -49,15 +49,15 @@ internal sealed partial class PeerSender : IAsyncDisposable
         return true;
     }
 
-    /// <summary>The member says that it is there: without a connection, that is tried next, and at once.</summary>
+    /// <summary>The peer announced this address. If disconnected, retries immediately and tries it first.</summary>
     public void Retry(string address)
     {
-        Volatile.Write(ref _said, address);
+        Volatile.Write(ref _announced, address);
         if (!_isUp)
             _retry.Set();
     }
 
-    /// <summary>Ends after that time: what is on its way still gets a chance.</summary>
+    /// <summary>Stops after the delay, so that queued messages can still be sent.</summary>
     public void EndAfter(TimeSpan time)
     {
         IsLeaving = true;
@@ -85,13 +85,13 @@ internal sealed partial class PeerSender : IAsyncDisposable
                 _context.Lost(_route.To);
             var delay = _context.Options.Retry.Delay(failures, _context.Chance.Next());
             await _retry.WaitAsync(delay, ct).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (Interlocked.Exchange(ref _said, null) is { } said && _addresses.Contains(said))
-                _address = said;
+            if (Interlocked.Exchange(ref _announced, null) is { } announced && _addresses.Contains(announced))
+                _address = announced;
         }
     }
 
-    /// <summary>The top of the loop: whatever goes wrong ends one stream only.</summary>
-    /// <returns>whether the stream was taken by the other side</returns>
+    /// <summary>Catches all exceptions, so that a failure ends only the current stream.</summary>
+    /// <returns>whether the peer accepted the stream</returns>
     private async Task<bool> TryRunAsync(CancellationToken ct)
     {
         var wasUp = false;
@@ -103,7 +103,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
         }
         catch (Exception) when (ct.IsCancellationRequested)
         {
-            // The end.
+            // The sender is stopping.
         }
         catch (Exception e)
         {
@@ -142,7 +142,6 @@ internal sealed partial class PeerSender : IAsyncDisposable
     private static partial void LogDown(ILogger logger, MemberId member, string address, string problem);
 }
 
-/// <summary>From whom to whom.</summary>
 internal sealed record PeerRoute(MemberId From, MemberId To, ulong Incarnation)
 {
     /// <inheritdoc cref="PeerHello.Format"/>

@@ -17,10 +17,10 @@ internal sealed class PeerStream : IDisposable
         _client = connector.CreateStreamingClient(address, options.Ping);
     }
 
-    /// <summary>Sends what comes into the queue; returns when the other side ends the stream.</summary>
-    /// <param name="end">is told when the body has ended</param>
-    /// <param name="opened">called when the other side has taken the stream</param>
-    /// <exception cref="PeerRefusedException">the other side did not take it</exception>
+    /// <summary>Sends queued messages until the peer ends the stream.</summary>
+    /// <param name="end">notified when the request body has ended</param>
+    /// <param name="opened">called when the peer has accepted the stream</param>
+    /// <exception cref="PeerRefusedException">the peer rejected the stream</exception>
     /// <exception cref="HttpRequestException">no connection, or it broke</exception>
     /// <exception cref="IOException">it broke</exception>
     public async Task RunAsync(PeerHello hello, PeerQueue queue, CallEnd end, Action opened, CancellationToken ct)
@@ -34,12 +34,12 @@ internal sealed class PeerStream : IDisposable
         {
             using var response = await OpenAsync(content, EndAsync, life.Token);
             opened();
-            await using var answer = await response.Content.ReadAsStreamAsync(reading.Token);
-            await answer.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, reading.Token);
+            await using var reply = await response.Content.ReadAsStreamAsync(reading.Token);
+            await reply.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, reading.Token);
         }
         catch (OperationCanceledException) when (reading.IsCancellationRequested && !ct.IsCancellationRequested)
         {
-            await writing; // why it ended is its error
+            await writing; // rethrows the write loop's error
             throw;
         }
         finally
@@ -96,12 +96,12 @@ internal sealed class PeerStream : IDisposable
                 batch.Add(PeerCodec.ToFrame(more));
             await body.WriteAsync(batch.Written, ct);
             await body.FlushAsync(ct);
-            batch.Clear(keptBytes: 4 * _options.WriteBytes); // a large message must not hold its room for ever
+            batch.Clear(keptBytes: 4 * _options.WriteBytes); // release the buffer after a large message
         }
     }
 }
 
-/// <summary>A member does not take messages from another one.</summary>
+/// <summary>A member rejected a peer's stream.</summary>
 /// <param name="status">HTTP status</param>
 internal sealed class PeerRefusedException(int status, string message) : Exception(message)
 {

@@ -6,13 +6,11 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Transport;
 
-/// <summary>
-/// Messages to the other members: one HTTP/2 stream to each, over TLS with certificates on both sides.
-/// </summary>
+/// <summary>Sends messages over one HTTP/2 stream per peer, with mutual TLS.</summary>
 internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyncDisposable
 {
-    /// <summary>Members whose own word is kept; those that the group does not know go first.</summary>
-    private const int MostIntroduced = 64;
+    /// <summary>The limit of announced addresses. When it is reached, those of non-members are evicted.</summary>
+    private const int MaxAnnounced = 64;
 
     private readonly Lock _gate = new();
     private readonly List<PeerSender> _replaced = [];
@@ -23,7 +21,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     private volatile ImmutableSortedDictionary<MemberId, Connection> _connected =
         ImmutableSortedDictionary<MemberId, Connection>.Empty;
 
-    private ImmutableSortedDictionary<MemberId, string> _said = ImmutableSortedDictionary<MemberId, string>.Empty;
+    private ImmutableSortedDictionary<MemberId, string> _announced = ImmutableSortedDictionary<MemberId, string>.Empty;
     private Membership _followed = new() { Incarnation = 0 };
     private MemberId _self;
     private ulong _incarnation;
@@ -41,16 +39,16 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         lock (_gate)
         {
             _followed = membership;
-            _said = _said.RemoveRange(membership.Removed);
+            _announced = _announced.RemoveRange(membership.Removed);
             Update();
         }
     }
 
     /// <summary>
-    /// Another member has said itself where it is. A member that is behind learns from the log late, or never, where
-    /// the leader is that sends it the log: so both are tried. And it is there: a pause after a failure is over.
+    /// Records a peer's announced address, which is tried alongside the one in the membership: a lagging member may
+    /// learn the leader's address from the log late or never. Also ends any reconnect backoff.
     /// </summary>
-    /// <param name="address">nothing else than <c>ip:port</c> has an effect</param>
+    /// <param name="address">ignored unless it is <c>ip:port</c></param>
     public void Introduce(MemberId member, string address)
     {
         if (member == _self || !IPEndPoint.TryParse(address, out var at) || at.Port == 0)
@@ -59,7 +57,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         {
             if (_followed.HasRemoved(member))
                 return;
-            if (_said.GetValueOrDefault(member) != address)
+            if (_announced.GetValueOrDefault(member) != address)
                 Remember(member, address);
         }
         _senders.GetValueOrDefault(member)?.Retry(address);
@@ -75,11 +73,9 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
             Introduce(member, address);
     }
 
-    /// <summary>
-    /// A member's stream to this one begins. What it said before counts no more: it may run another version.
-    /// </summary>
-    /// <param name="format">of commands, the newest that it reads</param>
-    /// <returns>to be disposed when that stream ends: then nothing is known of the member</returns>
+    /// <summary>Registers an incoming stream. It replaces the peer's earlier format, as versions can change.</summary>
+    /// <param name="format">the latest command format that the peer reads</param>
+    /// <returns>dispose when the stream ends; the peer's format is then unknown</returns>
     public IDisposable Connect(MemberId member, int format)
     {
         var connection = new Connection(this, member, format);
@@ -112,9 +108,9 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
 
     private void Remember(MemberId member, string address)
     {
-        if (_said.Count >= MostIntroduced)
-            _said = _said.RemoveRange(_said.Keys.Where(known => _followed.Find(known) is null));
-        _said = _said.SetItem(member, address);
+        if (_announced.Count >= MaxAnnounced)
+            _announced = _announced.RemoveRange(_announced.Keys.Where(known => _followed.Find(known) is null));
+        _announced = _announced.SetItem(member, address);
         Update();
     }
 
@@ -123,7 +119,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         if (_ended)
             return;
         var next = _senders.ToBuilder();
-        var others = _followed.Members.Select(member => member.Id).Union(_said.Keys)
+        var others = _followed.Members.Select(member => member.Id).Union(_announced.Keys)
             .Where(id => id != _self && AddressesOf(id).Length > 0).ToArray();
         foreach (var gone in _senders.Keys.Except(others))
             Leave(next, gone);
@@ -135,13 +131,13 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
 
     private string[] AddressesOf(MemberId id) =>
     [
-        .. new[] { _followed.Find(id)?.Address ?? "", _said.GetValueOrDefault(id, "") }
+        .. new[] { _followed.Find(id)?.Address ?? "", _announced.GetValueOrDefault(id, "") }
             .Where(address => address.Length > 0).Distinct(StringComparer.Ordinal),
     ];
 
     private PeerRoute Route(MemberId member) => new(_self, member, _incarnation) { Format = _format };
 
-    /// <summary>Who has left is still told about it, so its sender stays for a while.</summary>
+    /// <summary>Keeps a removed member's sender for a while, so that it learns of its removal.</summary>
     private void Leave(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId gone)
     {
         if (next[gone].HasEnded)
@@ -167,7 +163,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     {
         public int Format => format;
 
-        /// <summary>The end of a former stream, which may come late, says nothing of the present one.</summary>
+        /// <summary>An earlier stream may end late, and must not unregister the current one.</summary>
         public void Dispose()
         {
             lock (transport._gate)
@@ -177,7 +173,6 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     }
 }
 
-/// <summary>What the streams to other members work with.</summary>
 internal sealed class PeerContext(ClusterConnector connector, TimeProvider time, ILogger logger)
 {
     public ClusterConnector Connector { get; } = connector;
@@ -190,9 +185,9 @@ internal sealed class PeerContext(ClusterConnector connector, TimeProvider time,
 
     public Chance Chance { get; init; } = new();
 
-    /// <summary>Where this member takes the others' messages, <c>ip:port</c>; told to them.</summary>
+    /// <summary>This member's <c>ip:port</c>, announced to peers.</summary>
     public string Address { get; init; } = "";
 
-    /// <summary>Told when the connection to a member breaks.</summary>
+    /// <summary>Called when the connection to a peer breaks.</summary>
     public Action<MemberId> Lost { get; set; } = _ => { };
 }

@@ -274,10 +274,10 @@ public sealed class DockerRuntimeLabTests : DockerLab
         var id = await StartAsync(Next("export WHO=task; sleep 1000"));
         var limit = TimeSpan.FromSeconds(20);
         Assert.That(await Engine.ExecuteAsync(id, ["/bin/sh", "-c", "{ echo one; echo two; } >&2; exit 3"], limit, default),
-            Is.EqualTo(new CommandEnd(3, "two")));
+            Is.EqualTo(new ExecResult(3, "two")));
         Assert.That((await Engine.ExecuteAsync(id, ["/no/such"], limit, default)).ExitCode, Is.EqualTo(126).Or.EqualTo(127));
         Assert.That(await Engine.ExecuteAsync(id, ["sleep", "7777"], TimeSpan.FromMilliseconds(300), default),
-            Is.EqualTo(new CommandEnd(null, "")));
+            Is.EqualTo(new ExecResult(null, "")));
         await Eventually.Get("nothing that hangs", () => Lab.DockerAsync(1, "top", id), list => !list.Contains("7777"));
         await Engine.StopAsync(id, TimeSpan.Zero, default);
         Assert.That((await Failing.Of(() => Engine.ExecuteAsync(id, ["true"], limit, default))).Failure,

@@ -101,7 +101,7 @@ public sealed class ProcessVolumeTests
         var id = await _host.StartAsync(With($"echo inside >{_top}/file; echo up; exec sleep 600", Volume(_top)));
         await _host.FirstLineAsync(id);
         var end = await _host.Runtime.ExecuteAsync(id, ["cat", $"{_top}/file"], ProcessHost.Patience, default);
-        Assert.That(end, Is.EqualTo(new CommandEnd(0, "inside")));
+        Assert.That(end, Is.EqualTo(new ExecResult(0, "inside")));
 
         var failure = (await Assert.ThrowsAsync<RuntimeException>(() => _host.Runtime.RemoveVolumeAsync(Data, default)))!;
         Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.NotYet));

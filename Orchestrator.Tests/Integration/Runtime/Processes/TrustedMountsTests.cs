@@ -15,8 +15,8 @@ public sealed class TrustedMountsTests
         using var task = new Conversation(new ProcessStartInfo("unshare", [options, "sh", "-c", "echo ready; exec cat"]));
         await task.ExpectAsync("ready");
 
-        using var mounts = TaskSpace.OpenTrustedMounts(task.Pid);
-        string[] words = [.. SpaceEntry.Into(task.Pid, mounts, "/"), "readlink", "/proc/self/ns/mnt"];
+        using var mounts = TaskNamespaces.OpenTrustedMounts(task.Pid);
+        string[] words = [.. NamespaceEntry.Into(task.Pid, mounts, "/"), "readlink", "/proc/self/ns/mnt"];
         var result = await Programs.RunAsync(new ProcessStartInfo(words[0], words[1..]));
 
         var expected = new FileInfo($"/proc/{(isTrusted ? task.Pid : Environment.ProcessId)}/ns/mnt").LinkTarget;

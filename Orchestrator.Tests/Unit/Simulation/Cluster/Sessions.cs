@@ -9,15 +9,15 @@ internal sealed class Sessions
 {
     private readonly SimulatedCluster _cluster;
     private readonly Office _office;
-    private readonly Dictionary<string, LastSign> _lastSeen = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, LastBeat> _lastSeen = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Session> _open = new(StringComparer.Ordinal);
-    private SignsOfLife _signs;
+    private HeartbeatLog _signs;
     private StateSnapshot _seen;
 
     public Sessions(SimulatedCluster cluster, Office office)
     {
         (_cluster, _office, _seen) = (cluster, office, office.State);
-        _signs = new SignsOfLife(_lastSeen, Now)
+        _signs = new HeartbeatLog(_lastSeen, Now)
         {
             Former = office.State.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
         };
@@ -46,7 +46,7 @@ internal sealed class Sessions
 
     public void Touch(NodeId node)
     {
-        _lastSeen[node.Value] = new LastSign(Now);
+        _lastSeen[node.Value] = new LastBeat(Now);
         _cluster.Rules.Heard(node, _office.Term);
     }
 

@@ -7,9 +7,9 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.CommandLine.Completion;
 
-/// <summary>What may come next on a command line.</summary>
+/// <summary>Computes shell completion candidates.</summary>
 /// <param name="root">all commands</param>
-/// <param name="names">live names of a kind of object; empty when the daemon does not say</param>
+/// <param name="names">lists the existing objects of a kind; empty if the daemon cannot be queried</param>
 internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IReadOnlyList<string>>> names)
 {
     /// <summary>Top-level commands that are not in the catalog, such as <c>daemon</c>.</summary>
@@ -29,9 +29,9 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
         var found = CommandFinder.Find(root, GlobalOptions.Read(before).Rest);
         if (found.Entry.Build is not { } build)
             return Task.FromResult<IReadOnlyList<string>>(
-                found.Rest.Count > 0 ? OfHostCommand(found, typed) : OfGroup(found, typed));
+                found.Rest.Count > 0 ? HostCandidates(found, typed) : GroupCandidates(found, typed));
         var command = build();
-        if (Awaiting(command, before) is { } option)
+        if (PendingOption(command, before) is { } option)
             return option.Name switch
             {
                 "--network" or "--network-add" or "--network-rm" => names(NetworkClient.Kind),
@@ -45,7 +45,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             : ArgumentsAsync(command, found.Rest.Count);
     }
 
-    private string[] OfGroup(FoundCommand found, string typed) =>
+    private string[] GroupCandidates(FoundCommand found, string typed) =>
         typed.StartsWith('-') && found.Depth == 0
         ? GlobalOptions.Names
         : [
@@ -53,7 +53,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
             .. found.Depth == 0 ? HostCommands.Select(host => host.Name) : [],
         ];
 
-    private string[] OfHostCommand(FoundCommand found, string typed)
+    private string[] HostCandidates(FoundCommand found, string typed)
     {
         if (found.Depth > 0 || HostCommands.FirstOrDefault(host => host.Name == found.Rest[0]) is not { } command)
             return [];
@@ -65,7 +65,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
     }
 
     /// <summary>The flag whose value is being typed.</summary>
-    private static Option? Awaiting(CliCommand command, List<string> before) =>
+    private static Option? PendingOption(CliCommand command, List<string> before) =>
         before.Count == 0 || before[^1].Contains('=', StringComparison.Ordinal) ? null
             : command.Options.FirstOrDefault(option =>
                 option.ValueType != typeof(bool) && (option.Name == before[^1] || option.Aliases.Contains(before[^1])));
@@ -90,7 +90,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
     {
         null => command.Choices,
         _ when command.MaxArguments == 1 && before > 0 && command.Options.Count == 0 => [],
-        // What comes after the name is a file.
+        // The argument after the name is a file.
         { Word: "secret" or "config" } when command.MaxArguments == 2 && before > 0 => [],
         _ when command.Path == "service scale" =>
             (await names(ServiceClient.Kind)).Select(name => name + "=").ToList(),

@@ -4,11 +4,10 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.CommandLine.Completion;
 
-/// <summary>Answers a completion script. Whatever goes wrong, the shell sees no candidates rather than an
-/// error.</summary>
+/// <summary>The command that completion scripts call. On failure it prints no candidates and no error.</summary>
 internal static class CompletionHook
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(1);
 
     public static CliCommand Build() => new(CompletionScripts.Hook, "Print completion candidates.", RunAsync)
     {
@@ -29,7 +28,7 @@ internal static class CompletionHook
         }
         catch (CliException)
         {
-            // Half a command line is often a wrong one.
+            // An incomplete command line is often invalid.
         }
         return ExitCode.Ok;
     }
@@ -49,7 +48,7 @@ internal static class CompletionHook
         using var transport = address.Transport;
         if (address.Ssh is not null)
             return [];
-        using var api = new ApiClient(address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(address, run.Context.Clock) { Timeout = RequestTimeout };
         return [.. await kind.ListNamesAsync(api, ct)];
     }
 }

@@ -1,9 +1,9 @@
 namespace Orchestrator.Client.CommandLine.Completion;
 
-/// <summary>Scripts that ask the program itself what may come next.</summary>
+/// <summary>Shell scripts that get their completion candidates from swarmnet.</summary>
 internal static class CompletionScripts
 {
-    /// <summary>The hidden command that answers them.</summary>
+    /// <summary>The hidden command that the scripts call.</summary>
     public const string Hook = "__complete";
 
     public static readonly string[] Shells = ["bash", "zsh", "fish"];

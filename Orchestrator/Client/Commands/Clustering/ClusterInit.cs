@@ -74,10 +74,10 @@ internal static class ClusterInit
         return ExitCode.Ok;
     }
 
-    /// <summary>0 = the default.</summary>
+    /// <summary>Returns 0, which selects the default, if the flag is not given.</summary>
     private static uint Number(Invocation run, string flag) => (uint)Math.Min(run.Count(flag) ?? 0, uint.MaxValue);
 
-    /// <summary>An answer means that the managers agree, and that there was no need for force.</summary>
+    /// <summary>If the nodes can be listed, the managers have a quorum and forcing is unnecessary.</summary>
     private static async Task WarnOfLeaderAsync(Invocation run, CancellationToken ct)
     {
         try
@@ -90,7 +90,7 @@ internal static class ClusterInit
         }
         catch (CliException)
         {
-            // No leader: that is what force is for.
+            // Expected: forcing a new cluster is meant for a cluster without a leader.
         }
     }
 

@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Commands.Clustering;
 
 internal static class ClusterJoinCommand
 {
-    /// <summary>A new manager waits for a leader that knows it.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    /// <summary>A joining manager waits for a leader that has registered it.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(90);
 
     public static CliCommand Build() => new("join", "Join this host to a cluster.", RunAsync)
     {
@@ -39,9 +39,9 @@ internal static class ClusterJoinCommand
             JoinToken = token,
             Availability = run.Choice("--availability", "active", "pause", "drain"),
         };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         await api.JoinSwarmAsync(request, ct);
-        var own = await NameSearch.OwnPartAsync(run, ct);
+        var own = await NameSearch.SwarmInfoAsync(run, ct);
         var role = own.ControlAvailable ? "manager" : "worker";
         run.Error.WriteLine($"This host joined the cluster as a {role}, as node {own.NodeId}.");
         return ExitCode.Ok;

@@ -7,16 +7,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Clustering;
 
-/// <summary>Settings of the cluster for which Docker's specification has no field: they travel as labels.</summary>
+/// <summary>Cluster settings that are stored as labels, because Docker's swarm spec has no field for them.</summary>
 internal static class ClusterLabels
 {
-    private const decimal MostOvercommit = 9;
+    private const decimal MaxOvercommit = 9;
 
     private const string Suspect = "--suspect-after";
     private const string Down = "--down-after";
     private const string Reschedule = "--reschedule-after";
 
-    /// <summary>What follows from a node's silence: a name for each, and its label.</summary>
+    /// <summary>Display names and labels of the timeouts that apply when a node misses heartbeats.</summary>
     public static readonly ImmutableArray<(string Name, string Label)> OfSilence =
     [
         ("Suspect After", LabelNames.SuspectAfter), ("Down After", LabelNames.DownAfter),
@@ -41,7 +41,7 @@ internal static class ClusterLabels
             + "drained (default false; true in upgraded clusters)"),
     ];
 
-    /// <returns>whether there was anything to set</returns>
+    /// <returns>whether any setting was given</returns>
     public static bool Apply(Invocation run, SwarmSpecDto spec)
     {
         var before = spec.Labels;
@@ -65,7 +65,7 @@ internal static class ClusterLabels
 
     private static decimal ParseShare(string text) =>
         decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
-            && share <= MostOvercommit
+            && share <= MaxOvercommit
             ? share
-            : throw new FormatException($"expected a number from 0 to {MostOvercommit}, such as 0.1");
+            : throw new FormatException($"expected a number from 0 to {MaxOvercommit}, such as 0.1");
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Clustering;
 internal static class ClusterLeave
 {
     /// <summary>Tasks are stopped first, within 60 s.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(90);
 
     public static CliCommand Build() => new("leave", "Remove this host from its cluster and stop its tasks.", RunAsync)
     {
@@ -15,7 +15,7 @@ internal static class ClusterLeave
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         await api.LeaveSwarmAsync(run.IsOn("--force"), ct);
         run.Error.WriteLine("This host left the cluster.");
         return ExitCode.Ok;

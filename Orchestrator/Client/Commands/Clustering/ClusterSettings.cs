@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Commands.Clustering;
 
-/// <summary>Settings of the cluster, at its init and later.</summary>
+/// <summary>The cluster settings that <c>init</c> and <c>update</c> share.</summary>
 internal static class ClusterSettings
 {
     public static IEnumerable<Option> Options() =>
@@ -16,7 +16,7 @@ internal static class ClusterSettings
         Flag.Switch("--autolock", "Encrypt the managers' keys; a restarted manager then needs the unlock key"),
     ];
 
-    /// <returns>whether there was anything to set</returns>
+    /// <returns>whether any setting was given</returns>
     public static bool Apply(Invocation run, SwarmSpecDto spec)
     {
         var isChanged = ClusterLabels.Apply(run, spec);

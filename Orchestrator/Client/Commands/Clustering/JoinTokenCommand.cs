@@ -36,7 +36,7 @@ internal static class JoinTokenCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>The command on stdout, ready to be copied or piped; what it is about on stderr.</summary>
+    /// <summary>Prints the join command to stdout, so that it can be piped, and the explanation to stderr.</summary>
     public static async Task PrintAsync(Invocation run, string role, CancellationToken ct)
     {
         var token = TokenOf(await run.Api.GetSwarmAsync(ct), role);

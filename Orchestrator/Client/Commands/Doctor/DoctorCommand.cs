@@ -8,8 +8,8 @@ internal static class DoctorCommand
 {
     private const string Error = "error";
 
-    /// <summary>Other managers and a slow disk are asked, each with a limit of its own.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    /// <summary>The checks query other managers and a possibly slow disk, each with its own timeout.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
 
     public static CliCommand Build() => new(
         "doctor", "Diagnose problems with this host and its cluster membership.", RunAsync)
@@ -37,10 +37,10 @@ internal static class DoctorCommand
         return findings.Any(finding => finding.Severity == Error) ? ExitCode.Failed : ExitCode.Ok;
     }
 
-    /// <summary>A daemon that does not answer is the first thing that can be wrong.</summary>
+    /// <summary>An unreachable or unresponsive daemon is reported as a finding.</summary>
     private static async Task<IReadOnlyList<FindingDto>> FindAsync(Invocation run, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         try
         {
             return await api.ListFindingsAsync(ct);

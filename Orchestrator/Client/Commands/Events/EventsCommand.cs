@@ -4,12 +4,12 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Events;
 
-/// <summary>Shows what happens in the cluster. After a break it goes on behind the last event that it has.</summary>
+/// <summary>Streams cluster events. After a disconnect, it resumes from the last event's cursor.</summary>
 internal static class EventsCommand
 {
     private const string Json = "json";
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromSeconds(1);
 
     public static CliCommand Build() => new(
         "events", "Stream cluster events, or show past events from the last 24 hours.", RunAsync)
@@ -34,14 +34,14 @@ internal static class EventsCommand
         var since = run.Text("--since");
         var follower = new Follower(run)
         {
-            Place = IsPlace(since) ? since : null,
-            Since = since is null || IsPlace(since) ? null : Moment(run, "--since", since),
-            Until = run.Text("--until") is { } until ? Moment(run, "--until", until) : null,
+            Place = IsCursor(since) ? since : null,
+            Since = since is null || IsCursor(since) ? null : ParseTime(run, "--since", since),
+            Until = run.Text("--until") is { } until ? ParseTime(run, "--until", until) : null,
         };
         var began = run.Now;
         var first = await follower.OpenAsync(ct);
-        follower.Since ??= Moment(run, "--since", $"{began.ToUnixTimeSeconds()}");
-        await new Poller(run.Context.Clock, Pause).UntilAsync(async () =>
+        follower.Since ??= ParseTime(run, "--since", $"{began.ToUnixTimeSeconds()}");
+        await new Poller(run.Context.Clock, ReconnectDelay).UntilAsync(async () =>
         {
             try
             {
@@ -61,11 +61,11 @@ internal static class EventsCommand
         return ExitCode.Ok;
     }
 
-    private static string Moment(Invocation run, string flag, string text) =>
+    private static string ParseTime(Invocation run, string flag, string text) =>
         run.Read(flag, text, value => TimeSyntax.ParseSince(value, run.Now));
 
-    /// <summary><c>48123-0</c>; no time is written like that.</summary>
-    private static bool IsPlace(string? text) =>
+    /// <summary>A cursor looks like <c>48123-0</c>, which matches no time format.</summary>
+    private static bool IsCursor(string? text) =>
         text?.Split('-') is [{ Length: > 0 } index, { Length: > 0 } number] && (index + number).All(char.IsAsciiDigit);
 
     private sealed class Follower(Invocation run)
@@ -73,10 +73,10 @@ internal static class EventsCommand
         private readonly string? _format = run.Text("--format");
         private readonly string? _filters = FilterSyntax.ToJson(run.Filters());
 
-        /// <summary>Of the last event that was printed.</summary>
+        /// <summary>The cursor of the last printed event.</summary>
         public string? Place { get; set; }
 
-        /// <summary>Unix seconds; of no meaning once there is a place.</summary>
+        /// <summary>Unix seconds; ignored once there is a cursor.</summary>
         public string? Since { get; set; }
 
         public string? Until { get; init; }
@@ -90,26 +90,26 @@ internal static class EventsCommand
             while (await lines.ReadLineAsync(ct) is { } line)
             {
                 var document = EventClient.Parse(line);
-                var one = document.Read();
+                var evt = document.Read();
                 if (string.IsNullOrEmpty(_format))
-                    await run.Out.WriteLineAsync(Text(one));
+                    await run.Out.WriteLineAsync(Text(evt));
                 else if (_format == Json)
                     await run.Out.WriteLineAsync(line);
                 else
                     SingleView.Write(run.Out, document.Json, document.Schema, _format);
                 await run.Out.FlushAsync(ct);
-                Place = one.Place ?? Place;
+                Place = evt.Place ?? Place;
             }
         }
 
         /// <summary><c>2026-11-20T17:00:00Z service update web (replicas.new=3, replicas.old=2)</c></summary>
-        private static string Text(EventDto one)
+        private static string Text(EventDto evt)
         {
-            var name = one.Actor.Attributes.GetValueOrDefault("name", one.Actor.Id);
-            var more = one.Actor.Attributes.Where(attribute => attribute.Key != "name")
+            var name = evt.Actor.Attributes.GetValueOrDefault("name", evt.Actor.Id);
+            var more = evt.Actor.Attributes.Where(attribute => attribute.Key != "name")
                 .Select(attribute => $"{attribute.Key}={attribute.Value}");
-            var time = DateTimeOffset.FromUnixTimeSeconds(one.Time);
-            var text = $"{time:yyyy-MM-dd'T'HH:mm:ss'Z'} {one.Type} {one.Action} {name}";
+            var time = DateTimeOffset.FromUnixTimeSeconds(evt.Time);
+            var text = $"{time:yyyy-MM-dd'T'HH:mm:ss'Z'} {evt.Type} {evt.Action} {name}";
             return more.Any() ? $"{text} ({string.Join(", ", more)})" : text;
         }
     }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Images;
 
-/// <summary>Credentials of registries, which <c>--with-registry-auth</c> gives to a service.</summary>
+/// <summary>Manages the registry credentials that <c>--with-registry-auth</c> passes to a service.</summary>
 internal static class RegistryLogin
 {
     private const string FromInput = "--password-stdin";
@@ -91,8 +91,8 @@ internal static class RegistryLogin
                 "a password is required", null, $"Provide it with {FromInput}, or run the command in a terminal.");
     }
 
-    /// <summary>The daemon asks the registry, since it is the nodes that will.</summary>
-    /// <returns>what is to be kept instead of the password; empty: nothing</returns>
+    /// <summary>The daemon checks the login, because the nodes pull from the registry, not the client.</summary>
+    /// <returns>an identity token to store instead of the password; empty if there is none</returns>
     private static async Task<string> CheckAsync(Invocation run, RegistryCredentials credentials, CancellationToken ct)
     {
         try

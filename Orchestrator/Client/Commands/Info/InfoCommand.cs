@@ -55,7 +55,7 @@ internal static class InfoCommand
             text.Line("Managers", swarm.Managers.ToString(CultureInfo.InvariantCulture), 1);
             text.Line("Quorum", swarm.Quorum is { } quorum ? QuorumLine.Of(quorum) : null, 1);
             text.Line("Nodes", swarm.Nodes.ToString(CultureInfo.InvariantCulture), 1);
-            WriteSilence(text, swarm.Cluster?.Spec);
+            WriteHeartbeatSettings(text, swarm.Cluster?.Spec);
             text.List("Address Pools", swarm.Cluster?.DefaultAddrPool, 1);
             if (swarm.Cluster is { DataPathPort: > 0 and var port })
                 text.Line("Data Port", $"{Invariantly.Text(port)}/udp", 1);
@@ -63,7 +63,7 @@ internal static class InfoCommand
         text.List("Manager Addresses", swarm.RemoteManagers?.Select(manager => manager.Addr), 1);
     }
 
-    private static void WriteSilence(PrettyText text, SwarmSpecDto? spec)
+    private static void WriteHeartbeatSettings(PrettyText text, SwarmSpecDto? spec)
     {
         if (spec?.Dispatcher is { HeartbeatPeriod: > 0 and var period })
             text.Line("Heartbeat", DurationSyntax.Format(period), 1);

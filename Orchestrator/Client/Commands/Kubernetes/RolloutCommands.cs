@@ -173,7 +173,7 @@ internal static class RolloutCommands
         spec.Task().ForceUpdate++;
         // People restart to get a tag's new image. A digest that the manifest gives stays.
         if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written && written == ImageChoice.Tagged(image)
-            && written != image && !ImageFlags.NodesHaveIt(spec))
+            && written != image && !ImageFlags.MayBePreloaded(spec))
             await ImageChoice.PinAsync(run, spec, isNamed: false, auth: null, image, ct);
         await ServiceUpdateCalls.UpdateAsync(run, workload.Service, rollback: false, auth: null, ct);
         run.Out.WriteLine($"{workload.Name} restarted");

@@ -60,10 +60,10 @@ internal static class NetworkCreate
             Options = run.Map("--opt"),
             Labels = run.Map("--label"),
         };
-        var answer = await run.Api.CreateNetworkAsync(request, ct);
-        if (answer.Warning.Length > 0)
-            run.Error.WriteLine($"Warning: {answer.Warning}");
-        run.Out.WriteLine(answer.Id);
+        var response = await run.Api.CreateNetworkAsync(request, ct);
+        if (response.Warning.Length > 0)
+            run.Error.WriteLine($"Warning: {response.Warning}");
+        run.Out.WriteLine(response.Id);
         return ExitCode.Ok;
     }
 

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Networks;
 
 internal static class NetworkListCommand
 {
-    private static readonly string[] Shown = ["ID", "Name", "Driver", "Scope"];
+    private static readonly string[] DefaultColumns = ["ID", "Name", "Driver", "Scope"];
 
     public static CliCommand Build() =>
         new("network ls", "List the cluster's networks and node-local networks.", RunAsync)
@@ -24,7 +24,7 @@ internal static class NetworkListCommand
         var inFull = run.IsOn("--no-trunc");
         var networks = (await run.Api.ListNetworksAsync(FilterSyntax.ToJson(run.Filters()), ct))
             .OrderBy(network => network.Name, NaturalOrder.Instance).ToList();
-        new ListView<NetworkDto>(Columns(inFull), Shown)
+        new ListView<NetworkDto>(Columns(inFull), DefaultColumns)
             .Write(run, networks, network => ShownWords.Id(network.Id, inFull));
         return ExitCode.Ok;
     }

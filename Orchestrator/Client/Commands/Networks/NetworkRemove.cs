@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Commands.Networks;
 
 internal static class NetworkRemove
 {
-    /// <summary>Tasks of removed services may still be stopping on it.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);
+    /// <summary>Tasks of removed services may still be stopping on the network.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(150);
 
     public static CliCommand Build() => new("network rm", "Remove unused networks.", RunAsync)
     {
@@ -16,7 +16,7 @@ internal static class NetworkRemove
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         return await BatchRun.EachAsync(run, async name =>
         {
             try

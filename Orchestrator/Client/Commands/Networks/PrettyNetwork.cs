@@ -2,7 +2,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Networks;
 
-/// <summary>A network for people.</summary>
 internal static class PrettyNetwork
 {
     public static void Write(TextWriter output, NetworkDto network, DateTimeOffset now)

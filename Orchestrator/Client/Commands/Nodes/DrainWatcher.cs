@@ -5,10 +5,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Follows a node that is drained until nothing runs there any more.</summary>
+/// <summary>Watches a draining node until no task runs on it.</summary>
 internal static class DrainWatcher
 {
-    private const int MostNamed = 5;
+    private const int MaxListed = 5;
 
     private static readonly string[] Ended = ["complete", "shutdown", "failed", "rejected", "orphaned"];
 
@@ -19,7 +19,7 @@ internal static class DrainWatcher
 
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
     {
-        var told = "";
+        var reported = "";
         IReadOnlyList<NamespaceView>? views = null;
         var (count, progressAt) = (int.MaxValue, TimeSpan.Zero);
         var poller = new Poller(run.Context.Clock, Period, run.Error.WriteLine);
@@ -32,9 +32,9 @@ internal static class DrainWatcher
                     + $"{NameSearch.NameOf(current)} is now {current.Spec.Availability}");
             var left = await RemainingAsync(views, current, ct);
             views = [.. left.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
-            var news = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(left, ct);
-            if (news != told)
-                run.Error.WriteLine(told = news);
+            var progress = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(left, ct);
+            if (progress != reported)
+                run.Error.WriteLine(reported = progress);
             var blocked = Blocked(left);
             if (blocked is null || left.Count < count)
                 progressAt = poller.ObservedTime;
@@ -73,23 +73,23 @@ internal static class DrainWatcher
     internal static bool Remains(TaskDto task, NodeDto node) =>
         !Ended.Contains(task.Status.State) && !(node.Status.State == "down" && Ended.Contains(task.DesiredState ?? ""));
 
-    /// <summary>How many are left, and for each service what one of them waits for.</summary>
+    /// <summary>Lists the number of remaining tasks and, per service, why one of them still runs.</summary>
     private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> left, CancellationToken ct)
     {
         var lines = new List<string> { $"{DecisionText.Count(left.Count, "task")} remaining on the node" };
         foreach (var (view, row) in left.Where(task => task.Row.Task.ServiceId is not null)
-            .DistinctBy(task => task.Row.Task.ServiceId).Take(MostNamed))
+            .DistinctBy(task => task.Row.Task.ServiceId).Take(MaxListed))
         {
             // A stopping task may be the last of a removed service, which could then no longer be looked up.
             var all = Ended.Contains(row.Task.DesiredState ?? "")
                 ? []
                 : await TaskListing.RowsAsync(view.Run, [new("service", row.Task.ServiceId!)], named: true, ct);
-            lines.Add(view.Run.Hints.Apply($"  {view.Qualify(row.Name)} {WhatKeeps(row, all)}"));
+            lines.Add(view.Run.Hints.Apply($"  {view.Qualify(row.Name)} {WaitReason(row, all)}"));
         }
         return string.Join('\n', lines);
     }
 
-    private static string WhatKeeps(TaskRow task, IEnumerable<TaskRow> ofService)
+    private static string WaitReason(TaskRow task, IEnumerable<TaskRow> ofService)
     {
         if (Ended.Contains(task.Task.DesiredState ?? ""))
             return "is stopping";

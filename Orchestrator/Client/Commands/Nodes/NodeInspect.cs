@@ -13,6 +13,6 @@ internal static class NodeInspect
     private static Task<int> RunAsync(Invocation run, CancellationToken ct) => InspectRun.ShowAsync(
         run,
         async name => await NameSearch.WithHintAsync(
-            run, NodeClient.Kind, await NameSearch.OwnNameAsync(run, name, ct), run.Api.InspectNodeAsync, ct),
+            run, NodeClient.Kind, await NameSearch.ResolveSelfAsync(run, name, ct), run.Api.InspectNodeAsync, ct),
         node => PrettyNode.Write(run.Out, node, run.Now));
 }

@@ -7,7 +7,7 @@ internal static class NodeListCommand
 {
     private sealed record Row(NodeDto Node, bool Self);
 
-    private static readonly string[] Shown =
+    private static readonly string[] DefaultColumns =
         ["ID", "Hostname", "Status", "Availability", "ManagerStatus", "EngineVersion"];
 
     public static CliCommand Build() => new("node ls", "List the nodes of the cluster; * marks this one.", RunAsync)
@@ -24,8 +24,8 @@ internal static class NodeListCommand
     {
         var quiet = run.IsOn("--quiet");
         var found = NodesAsync(run, ct);
-        var own = quiet ? Task.FromResult(new SwarmInfoDto()) : NameSearch.OwnPartAsync(run, ct);
-        // What is wrong with the nodes is told first, whichever fails first.
+        var own = quiet ? Task.FromResult(new SwarmInfoDto()) : NameSearch.SwarmInfoAsync(run, ct);
+        // If both requests fail, report the error of the node list, whichever fails first.
         await Task.WhenAll(found, own).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var nodes = (await found).OrderBy(node => node.Description.Hostname, NaturalOrder.Instance).ToList();
         if (quiet)
@@ -44,7 +44,7 @@ internal static class NodeListCommand
         var format = run.Text("--format");
         var plain = format is null or "" or "table";
         var marked = plain || format!.StartsWith("table ", StringComparison.Ordinal);
-        new ListView<Row>(Columns(marked), Shown).Write(run.Out, rows, format);
+        new ListView<Row>(Columns(marked), DefaultColumns).Write(run.Out, rows, format);
         run.Out.Flush();
         if (plain)
             foreach (var node in nodes.Where(node =>
@@ -54,7 +54,7 @@ internal static class NodeListCommand
             run.Error.WriteLine(QuorumLine.Of(quorum));
     }
 
-    /// <summary>When the managers cannot answer, the one that was asked at least says how many it misses.</summary>
+    /// <summary>Without a leader, the error includes the quorum status as the contacted manager sees it.</summary>
     private static async Task<IReadOnlyList<NodeDto>> NodesAsync(Invocation run, CancellationToken ct)
     {
         try
@@ -63,7 +63,7 @@ internal static class NodeListCommand
         }
         catch (CliException e) when (e.Code == ErrorCodes.NoLeader)
         {
-            var quorum = (await NameSearch.OwnPartAsync(run, ct)).Quorum;
+            var quorum = (await NameSearch.SwarmInfoAsync(run, ct)).Quorum;
             var fix = quorum is null ? e.Fix : $"{QuorumLine.Of(quorum)}\n{e.Fix}";
             throw new CliException(e.ExitCode, e.Message, e.Where, fix);
         }

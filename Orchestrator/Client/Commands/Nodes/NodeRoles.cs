@@ -2,7 +2,6 @@ using Orchestrator.Client.Commands.Clustering;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>Makes nodes managers or workers.</summary>
 internal static class NodeRoles
 {
     private const string Force = "--force";

@@ -4,7 +4,6 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>A node for people.</summary>
 internal static class PrettyNode
 {
     public static void Write(TextWriter output, NodeDto node, DateTimeOffset now)

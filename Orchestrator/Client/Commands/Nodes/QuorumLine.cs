@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>How much the managers can lose, in one line.</summary>
+/// <summary>Formats the quorum status: how many managers may fail.</summary>
 internal static class QuorumLine
 {
     public static string Of(QuorumDto quorum) => Voters(quorum) + Learners(quorum.Learners);

@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Commands.Recovery;
 
 internal static class ClusterBackup
 {
-    /// <summary>For the whole file.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    /// <summary>Covers the whole download.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
 
     public static CliCommand Build() => new(
         "backup", "Write the cluster's state to an encrypted file: services, nodes, tokens and the CA.", RunAsync)
@@ -31,7 +31,7 @@ internal static class ClusterBackup
             await WriteAsync(run, file.Stream, ct);
             file.Publish();
             run.Error.WriteLine($"Backup written to {path}. Keep the passphrase: it is required to restore.");
-            SayStale(run);
+            WarnIfStale(run);
             return ExitCode.Ok;
         }
         if (run.Context.OutIsTerminal)
@@ -40,11 +40,11 @@ internal static class ClusterBackup
         await using var output = run.Context.OpenOutput();
         await WriteAsync(run, output, ct);
         await output.FlushAsync(ct);
-        SayStale(run);
+        WarnIfStale(run);
         return ExitCode.Ok;
     }
 
-    private static void SayStale(Invocation run)
+    private static void WarnIfStale(Invocation run)
     {
         if (run.IsOn("--stale"))
             run.Error.WriteLine("The backup holds this manager's local state; the latest changes may be missing.");
@@ -53,7 +53,7 @@ internal static class ClusterBackup
     private static async Task WriteAsync(Invocation run, Stream target, CancellationToken ct)
     {
         var request = new BackupRequestDto { Passphrase = Passphrase.ForNew(run) };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         await api.DownloadBackupAsync(request, run.IsOn("--stale"), target, ct);
     }
 }

@@ -6,8 +6,8 @@ namespace Orchestrator.Client.Commands.Recovery;
 
 internal static class ClusterRestoreCommand
 {
-    /// <summary>For the whole file.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
+    /// <summary>Covers the whole upload.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(10);
 
     public static CliCommand Build() => new(
         "restore", "Restore a cluster from a backup, with this host as its only manager.", RunAsync)
@@ -33,7 +33,7 @@ internal static class ClusterRestoreCommand
             ListenAddr = run.Text("--listen-addr"),
             AdvertiseAddr = run.Text("--advertise-addr"),
         };
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         var done = await api.RestoreBackupAsync(request, backup, ct);
         Write(run.Error, done);
         if (done.AutoLock)

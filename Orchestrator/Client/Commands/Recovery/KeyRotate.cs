@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Commands.Recovery;
 
 internal static class KeyRotate
 {
-    /// <summary>The old key goes when snapshots were written, which takes a minute at most.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(90);
+    /// <summary>The old key is deleted after snapshots are written, which takes up to a minute.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(90);
 
     public static CliCommand Build() => new(
         "rotate-key", "Rotate this manager's Raft log key and remove the data encrypted with the old key.", RunAsync)
@@ -15,7 +15,7 @@ internal static class KeyRotate
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = Patience };
+        using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         await api.RotateLogKeyAsync(ct);
         run.Error.WriteLine("Rotated this manager's Raft log key. No data encrypted with the old key remains.");
         return ExitCode.Ok;

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands.Recovery;
 
-/// <summary>A file for its owner that appears under its name when it is whole and durable, or not at all.</summary>
+/// <summary>An owner-only file that gets its final name atomically, once it is complete and durable.</summary>
 internal sealed class OutputFile : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -22,7 +22,7 @@ internal sealed class OutputFile : IDisposable
 
     public Stream Stream => _file;
 
-    /// <exception cref="CliException">it exists and may not be replaced, or it cannot be written</exception>
+    /// <exception cref="CliException">the file exists and may not be replaced, or cannot be written</exception>
     public static OutputFile Create(string path, bool overwrite)
     {
         var full = Path.GetFullPath(path);
@@ -32,7 +32,7 @@ internal sealed class OutputFile : IDisposable
         return Guarded(path, () => new OutputFile(full, overwrite));
     }
 
-    /// <exception cref="CliException">the disk refused</exception>
+    /// <exception cref="CliException">the file cannot be written</exception>
     public void Publish() => Guarded(_path, () =>
     {
         DurableFile.Publish(_file, _path, _overwrite);

@@ -3,37 +3,37 @@ using System.CommandLine;
 namespace Orchestrator.Client.Commands.Recovery;
 
 /// <summary>
-/// Where the passphrase of a backup comes from: a file, the environment, or the terminal. Never from the command line,
+/// Reads a backup's passphrase from a file, the environment or the terminal. It is never taken from the command line,
 /// which every user of the host can read.
 /// </summary>
 internal static class Passphrase
 {
     public const string Variable = "SWARMNET_PASSPHRASE";
 
-    private const int Shortest = 8;
+    private const int MinLength = 8;
     private const string FileFlag = "--passphrase-file";
 
     public static Option<string> Flag { get; } = CommandLine.Flag.Text(
         FileFlag, $"Read the passphrase from this file (default: {Variable}, otherwise prompt)", "path");
 
-    /// <exception cref="CliException">there is none, or it cannot protect a backup</exception>
+    /// <exception cref="CliException">the passphrase is missing or too short</exception>
     public static string ForNew(Invocation run)
     {
         var passphrase = Given(run) ?? AskTwice(run);
-        if (passphrase.Length < Shortest)
+        if (passphrase.Length < MinLength)
             throw CliException.Usage(
-                $"the passphrase is shorter than {Shortest} characters", null,
+                $"the passphrase is shorter than {MinLength} characters", null,
                 "A backup holds the cluster's CA key: anyone with the file can brute-force the passphrase offline.");
         return passphrase;
     }
 
-    /// <exception cref="CliException">there is none</exception>
+    /// <exception cref="CliException">the passphrase is missing</exception>
     public static string Existing(Invocation run) =>
-        Given(run) ?? run.Context.AskSecret("Passphrase of the backup: ") ?? throw None();
+        Given(run) ?? run.Context.AskSecret("Passphrase of the backup: ") ?? throw MissingError();
 
     private static string AskTwice(Invocation run)
     {
-        var first = run.Context.AskSecret("Passphrase for the backup: ") ?? throw None();
+        var first = run.Context.AskSecret("Passphrase for the backup: ") ?? throw MissingError();
         return run.Context.AskSecret("Repeat the passphrase: ") == first
             ? first
             : throw CliException.Usage("the passphrases do not match", null, "Nothing was written: try again.");
@@ -51,7 +51,7 @@ internal static class Passphrase
         string text;
         try
         {
-            // Never stricter than it was for the backups that there are: no encoding is refused.
+            // Accept any encoding: stricter decoding could reject the passphrase of an existing backup.
             using var reader = new StreamReader(new MemoryStream(run.Context.ReadFile(path)));
             text = reader.ReadToEnd();
         }
@@ -65,7 +65,7 @@ internal static class Passphrase
             : throw CliException.Usage("the passphrase file is empty", $"in {FileFlag} {path}");
     }
 
-    private static CliException None() => CliException.Usage(
+    private static CliException MissingError() => CliException.Usage(
         "a passphrase is required because backups are encrypted", null,
         $"Provide it with {FileFlag} FILE or in {Variable}, or run the command in a terminal.");
 }

@@ -3,11 +3,11 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>What the scheduler would do, for people: nodes that fit best first, then those that refuse.</summary>
+/// <summary>Formats a placement decision: the eligible nodes, best first, then the rejected ones.</summary>
 internal static class DecisionText
 {
-    /// <summary>Of nodes that fit, and of those that one filter refuses; the others are counted.</summary>
-    private const int MostShown = 5;
+    /// <summary>The limit for eligible nodes, and for each filter's rejected nodes. The rest are counted.</summary>
+    private const int MaxShown = 5;
 
     public static void Write(TextWriter output, PlacementDecisionDto next)
     {
@@ -43,7 +43,7 @@ internal static class DecisionText
                     + $"{Amounts.OfBytes(used.MemoryBytes)} of memory and "
                     + $"{Amounts.OfBytes(used.NetworkBytesPerSecond)}/s of network"
                 : "The service has no samples yet: a task counts with its reservations, or as an average task");
-        NodeVerdictDto[] shown = [.. next.Best.Take(MostShown)];
+        NodeVerdictDto[] shown = [.. next.Best.Take(MaxShown)];
         (string Header, Func<NodeVerdictDto, string> Cell)[] columns =
         [
             ("NODE", node => node.Name),
@@ -61,7 +61,7 @@ internal static class DecisionText
 
     private static Func<NodeVerdictDto, string> Cell(Func<NodeScoreDto, string> value) => node => value(node.Score!);
 
-    /// <summary>What nodes are compared by; what is 0 on all of them is left out, unless it is shown always.</summary>
+    /// <summary>The score columns. A column that is 0 for all nodes is omitted unless IsAlways is set.</summary>
     private static IEnumerable<(string Header, bool IsAlways, Func<NodeScoreDto, string> Value)> Parts(
         IReadOnlyList<string> spreadOver) =>
     [
@@ -89,10 +89,10 @@ internal static class DecisionText
         output.WriteLine($"{refusals.Summary}; retried when {refusals.Wakes}");
         var table = new TextTable();
         table.Add("NODE", "WHY", "WHAT WOULD HELP");
-        foreach (var node in refusals.Shown.Take(MostShown))
+        foreach (var node in refusals.Shown.Take(MaxShown))
             table.Add(node.Name, node.Detail ?? "", node.Remedy ?? "");
         table.WriteTo(output);
-        WriteMore(output, refusals.Nodes - Math.Min(MostShown, refusals.Shown.Count));
+        WriteMore(output, refusals.Nodes - Math.Min(MaxShown, refusals.Shown.Count));
     }
 
     private static void WriteMore(TextWriter output, int more)

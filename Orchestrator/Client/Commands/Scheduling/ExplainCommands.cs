@@ -6,7 +6,7 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>Why tasks go where they go, or nowhere.</summary>
+/// <summary>Commands that explain why tasks are placed on a node or remain pending.</summary>
 internal static class ExplainCommands
 {
     public static CliCommand BuildService() => New("service", ServiceClient.Kind,
@@ -70,7 +70,7 @@ internal static class ExplainCommands
     private static Task<int> RunNodeAsync(Invocation run, CancellationToken ct) => ShowAsync(
         run, node => WriteNodeAsync(run, node), PlacementClient.ToJson, async () =>
         {
-            var name = await NameSearch.OwnNameAsync(run, run.Arguments[0], ct);
+            var name = await NameSearch.ResolveSelfAsync(run, run.Arguments[0], ct);
             var parts = await NamespaceView.ReadAsync(
                 await NamespaceView.AllAsync(run, ct), view => ExplainNodeAsync(view, name, ct), ct);
             return parts is [var only] ? only : parts[0] with

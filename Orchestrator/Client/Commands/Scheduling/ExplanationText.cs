@@ -5,11 +5,11 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 
-/// <summary>Explanations for people.</summary>
+/// <summary>The human-readable output of the explain commands.</summary>
 internal static class ExplanationText
 {
-    private const int MostWaiting = 20;
-    private const int MostClosed = 5;
+    private const int MaxWaiting = 20;
+    private const int MaxClosed = 5;
 
     public static void Service(Invocation run, ServiceExplanationDto service, IReadOnlyList<FailureReport> causes)
     {
@@ -82,13 +82,13 @@ internal static class ExplanationText
         run.Out.WriteLine();
         var table = new TextTable();
         table.Add("WAITING SERVICE", "TASKS", "FOR", "VERDICT", "WHAT WOULD HELP");
-        foreach (var waiting in node.Waiting.Take(MostWaiting))
+        foreach (var waiting in node.Waiting.Take(MaxWaiting))
             table.Add(
                 waiting.Name, waiting.Tasks.ToString(CultureInfo.InvariantCulture), Age(run, waiting.Since),
                 waiting.Verdict.Fits ? "fits" : $"{waiting.Verdict.Filter}: {waiting.Verdict.Detail}",
                 waiting.Verdict.Remedy ?? "");
         table.WriteTo(run.Out);
-        var more = node.Waiting.Count - MostWaiting + node.LeftOut;
+        var more = node.Waiting.Count - MaxWaiting + node.LeftOut;
         if (more > 0)
             run.Out.WriteLine($"and {more} more");
     }
@@ -116,10 +116,10 @@ internal static class ExplanationText
         output.WriteLine("the service's published ports are unreachable on some nodes");
         var table = new TextTable();
         table.Add("NODE", "WHY");
-        foreach (var node in closed.Take(MostClosed))
+        foreach (var node in closed.Take(MaxClosed))
             table.Add(node.Name, node.Why);
         table.WriteTo(output);
-        if (closed.Count > MostClosed)
+        if (closed.Count > MaxClosed)
             output.WriteLine("and others");
     }
 

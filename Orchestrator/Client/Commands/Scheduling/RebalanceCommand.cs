@@ -30,7 +30,7 @@ internal static class RebalanceCommand
         var request = new RebalanceRequestDto
         {
             Services = run.Arguments.Count == 0 ? null : run.Arguments,
-            MaxMoves = run.Count("--max-moves") is { } most ? (int)Math.Min(most, int.MaxValue) : null,
+            MaxMoves = run.Count("--max-moves") is { } max ? (int)Math.Min(max, int.MaxValue) : null,
             DryRun = run.IsOn("--dry-run") ? true : null,
         };
         var answer = await run.Api.RebalanceAsync(request, ct);

@@ -39,18 +39,18 @@ internal static class TaskFileCreate
         };
         if (plugin is null)
             request.Data = await ReadAsync(run, kind.Word, run.Arguments[1], ct);
-        var answer = await run.Api.CreateFileAsync(kind, request, ct);
-        run.Out.WriteLine(answer.Id);
+        var response = await run.Api.CreateFileAsync(kind, request, ct);
+        run.Out.WriteLine(response.Id);
         return ExitCode.Ok;
     }
 
     /// <param name="word">secret or config</param>
-    /// <param name="path">of a file, or <c>-</c> for the input</param>
+    /// <param name="path">a file, or <c>-</c> for stdin</param>
     public static async Task<byte[]> ReadAsync(Invocation run, string word, string path, CancellationToken ct)
     {
         var data = await ReadAsync(run, path, ct);
         var limit = word == TaskFileClient.Secret.Word ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
-        // The daemon would hang up on a very large one before it could say so.
+        // For very large data, the daemon would close the connection before it could send this error.
         return data.Length < limit ? data : throw new CliException(
             ExitCode.Failed, $"{word} data must be larger than 0 and less than {limit} bytes",
             $"in {path}: {data.Length} bytes");

@@ -5,10 +5,10 @@ namespace Orchestrator.Client.Commands.Secrets;
 
 internal static class TaskFileListCommand
 {
-    /// <summary>The same as Docker's.</summary>
-    private static readonly string[] OfSecrets = ["ID", "Name", "Driver", "CreatedAt", "UpdatedAt"];
+    /// <summary>Docker's default columns.</summary>
+    private static readonly string[] SecretColumns = ["ID", "Name", "Driver", "CreatedAt", "UpdatedAt"];
 
-    private static readonly string[] OfConfigs = ["ID", "Name", "CreatedAt", "UpdatedAt"];
+    private static readonly string[] ConfigColumns = ["ID", "Name", "CreatedAt", "UpdatedAt"];
 
     /// <param name="kind">secrets or configs</param>
     public static CliCommand Build(ArgumentKind kind)
@@ -25,7 +25,7 @@ internal static class TaskFileListCommand
     {
         var files = (await run.Api.ListFilesAsync(kind, FilterSyntax.ToJson(run.Filters()), ct))
             .OrderBy(file => file.Spec.Name, NaturalOrder.Instance).ToList();
-        new ListView<TaskFileDto>(Columns(run.Now), kind == TaskFileClient.Secret ? OfSecrets : OfConfigs)
+        new ListView<TaskFileDto>(Columns(run.Now), kind == TaskFileClient.Secret ? SecretColumns : ConfigColumns)
             .Write(run, files, file => file.Id);
         return ExitCode.Ok;
     }

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace Orchestrator.Client.Commands.Secrets;
 
-/// <summary>Makes new versions of secrets and configs: of a file, or of an older version.</summary>
+/// <summary>Creates new versions of secrets and configs, from a file or from an older version.</summary>
 internal static class TaskFileUpdate
 {
     private const string Refresh = "--refresh";
@@ -72,16 +72,16 @@ internal static class TaskFileUpdate
         if (refreshes && (await run.Api.InspectFileAsync(kind, run.Arguments[0], ct)).Read().Spec.Driver is null)
             throw new CliException(
                 ExitCode.Failed, $"secret {run.Arguments[0]} has no driver", null, "Name a file with the new data.");
-        return await MakeAsync(run, kind, name => run.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
+        return await AddVersionAsync(run, kind, name => run.Api.CreateFileVersionAsync(kind, name, request, ct), ct);
     }
 
     private static Task<int> RollBackAsync(Invocation run, ArgumentKind kind, CancellationToken ct)
     {
         var to = run.Count("--to");
-        return MakeAsync(run, kind, name => run.Api.RollBackFileAsync(kind, name, to, ct), ct);
+        return AddVersionAsync(run, kind, name => run.Api.RollBackFileAsync(kind, name, to, ct), ct);
     }
 
-    private static async Task<int> MakeAsync(
+    private static async Task<int> AddVersionAsync(
         Invocation run, ArgumentKind kind, Func<string, Task<TaskFileCreateResponseDto>> create, CancellationToken ct)
     {
         var name = run.Arguments[0];
@@ -96,15 +96,15 @@ internal static class TaskFileUpdate
                 + Names(" Services that would be updated: ", followers));
             return ExitCode.Ok;
         }
-        var answer = await create(name);
-        if (answer.Id == before[0].Id)
+        var response = await create(name);
+        if (response.Id == before[0].Id)
         {
             run.Out.WriteLine($"{name}: version {before[0].Number} already has this data");
             return ExitCode.Ok;
         }
         var after = await TaskFileHistory.VersionsAsync(run, kind, name, ct);
-        var made = after.FirstOrDefault(version => version.Id == answer.Id) ?? after[0];
-        run.Out.WriteLine($"{name}: version {made.Number}" + Names(", rolling out to ", made.Services));
+        var created = after.FirstOrDefault(version => version.Id == response.Id) ?? after[0];
+        run.Out.WriteLine($"{name}: version {created.Number}" + Names(", rolling out to ", created.Services));
         return ExitCode.Ok;
     }
 

@@ -3,7 +3,7 @@ using Orchestrator.Client.Convergence;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>-d, -q and --timeout: whether and how long to watch what comes of a change.</summary>
+/// <summary>-d, -q and --timeout: whether and how long to wait for a change to converge.</summary>
 internal static class ConvergenceOptions
 {
     public static IEnumerable<Option> Flags() =>
@@ -25,7 +25,7 @@ internal static class ConvergenceOptions
             .WatchAsync(service, isRollback, Timeout(run), ct);
     }
 
-    /// <summary>Read before anything is sent, so that a misspelt one has no effect.</summary>
+    /// <summary>Commands call this before any request, so that an invalid value changes nothing.</summary>
     public static TimeSpan? Timeout(Invocation run)
     {
         var nanoseconds = run.Parse("--timeout", DurationSyntax.ParseNanoseconds);

@@ -4,10 +4,10 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>What the creation of a service would come to; nothing is written.</summary>
+/// <summary>Shows where the tasks of a new service would be placed, without creating it.</summary>
 internal static class DryRun
 {
-    private const int MostNodes = 20;
+    private const int MaxNodes = 20;
 
     public static async Task<int> RunAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
@@ -31,17 +31,17 @@ internal static class DryRun
         {
             output.WriteLine();
             output.WriteLine($"Next task after these: {DecisionText.Sentence(plan.Next)}");
-            WritePushedOut(output, plan.PushedOut ?? []);
+            WritePreemptions(output, plan.PushedOut ?? []);
         }
         DecisionText.Write(output, plan.Next);
     }
 
-    private static void WritePushedOut(TextWriter output, IReadOnlyList<PushedOutDto> made)
+    private static void WritePreemptions(TextWriter output, IReadOnlyList<PushedOutDto> preemptions)
     {
-        foreach (var one in made.Take(MostNodes))
+        foreach (var one in preemptions.Take(MaxNodes))
             output.WriteLine($"A task on {one.Name} would preempt: {string.Join(", ", one.Tasks)}");
-        if (made.Count > MostNodes)
-            output.WriteLine($"and {made.Count - MostNodes} more would preempt other tasks");
+        if (preemptions.Count > MaxNodes)
+            output.WriteLine($"and {preemptions.Count - MaxNodes} more would preempt other tasks");
     }
 
     private static void WriteNodes(TextWriter output, IReadOnlyList<PlannedNodeDto> nodes)
@@ -49,10 +49,10 @@ internal static class DryRun
         output.WriteLine();
         var table = new TextTable();
         table.Add("NODE", "NEW TASKS");
-        foreach (var node in nodes.Take(MostNodes))
+        foreach (var node in nodes.Take(MaxNodes))
             table.Add(node.Name, node.Tasks.ToString(CultureInfo.InvariantCulture));
         table.WriteTo(output);
-        if (nodes.Count > MostNodes)
-            output.WriteLine($"and {nodes.Count - MostNodes} more");
+        if (nodes.Count > MaxNodes)
+            output.WriteLine($"and {nodes.Count - MaxNodes} more");
     }
 }

@@ -5,14 +5,11 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>
-/// The image that a service gets: what its tag means at this moment, so that all tasks run the same one, also those
-/// that start when the tag means another.
-/// </summary>
+/// <summary>Pins an image tag to its digest, so that all tasks run the same image even if the tag moves.</summary>
 internal static class ImageChoice
 {
-    /// <param name="before">image of the service as it is; null for a new one</param>
-    /// <returns>the credentials to store with the service; null: those that are stored stay</returns>
+    /// <param name="before">the service's current image; null for a new service</param>
+    /// <returns>the credentials to store with the service; null keeps the stored ones</returns>
     public static async Task<string?> MakeAsync(
         Invocation run, ServiceSpecDto spec, string? before, CancellationToken ct)
     {
@@ -21,18 +18,18 @@ internal static class ImageChoice
         var isNamed = before is null || run.Has("--image");
         var isOther = before is null || Tagged(container.Image) != Tagged(before);
         if (isOther && spec.TaskTemplate?.Placement is { } placement)
-            placement.Platforms = null; // of the image before
+            placement.Platforms = null; // they belong to the previous image
         if (when == ImageFlags.Changed && !isOther)
             container.Image = before;
         var auth = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, container.Image, ct) : null;
-        var asks = when switch
+        var resolves = when switch
         {
             null => isNamed && await CanResolveAsync(run, spec, ct),
             ImageFlags.Always => true,
             ImageFlags.Changed => isOther,
             _ => false,
         };
-        if (asks)
+        if (resolves)
             await PinAsync(run, spec, isNamed, auth, isOther ? null : before, ct);
         return auth;
     }
@@ -40,7 +37,7 @@ internal static class ImageChoice
     /// <summary>A pull policy that avoids registries leaves a tag unresolved, unless the tag was pushed.</summary>
     internal static async Task<bool> CanResolveAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
-        if (!ImageFlags.NodesHaveIt(spec))
+        if (!ImageFlags.MayBePreloaded(spec))
             return true;
         if (!ImageName.TryParse(spec.Container().Image, out var name) || name.Digest.Length > 0)
             return false;
@@ -55,35 +52,35 @@ internal static class ImageChoice
         }
     }
 
-    /// <param name="isNamed">false: the tag of the image that it has is asked for anew</param>
-    /// <param name="before">the image that it has, if of the same tag: stays when the registry does not answer</param>
+    /// <param name="isNamed">false resolves the tag of the service's current image again</param>
+    /// <param name="before">the current image, if it has the same tag; kept if the registry lookup fails</param>
     internal static async Task PinAsync(
         Invocation run, ServiceSpecDto spec, bool isNamed, string? auth, string? before, CancellationToken ct)
     {
         var container = spec.Container();
-        var asked = isNamed ? container.Image : Tagged(container.Image);
-        if (!ImageName.TryParse(asked, out var image) || image.Digest.Length > 0)
-            return; // a program of the host, or pinned by who named it
+        var reference = isNamed ? container.Image : Tagged(container.Image);
+        if (!ImageName.TryParse(reference, out var image) || image.Digest.Length > 0)
+            return; // a host program, or already pinned by the user
         try
         {
-            var found = await run.Api.ResolveImageAsync(asked!, auth, ct);
+            var found = await run.Api.ResolveImageAsync(reference!, auth, ct);
             container.Image = image.PinnedTo(found.Descriptor.Digest);
             if (found.Platforms is { Count: > 0 } platforms)
                 spec.Placement().Platforms = [.. platforms.Select(PlatformOf).Distinct()];
         }
         catch (CliException e) when (e.Status is not (null or 501 or 503))
         {
-            var isDenied = e.Status is 401 or 403; // us: the nodes may have credentials, stored with the service
+            var isDenied = e.Status is 401 or 403; // the nodes may still have credentials, stored with the service
             if ((!isDenied || !isNamed) && ImageName.TryParse(before, out var pinned) && pinned.Digest.Length > 0)
             {
-                container.Image = before; // else all tasks would be replaced because a registry is away
-                run.Error.WriteLine($"Warning: {asked} keeps its previous digest: {e.Message}");
+                container.Image = before; // otherwise an unreachable registry would cause all tasks to be replaced
+                run.Error.WriteLine($"Warning: {reference} keeps its previous digest: {e.Message}");
             }
             else
             {
                 if (isNamed && spec.TaskTemplate?.Placement is { } placement)
-                    placement.Platforms = null; // what the tag means now may have others
-                run.Error.WriteLine($"Warning: {asked} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
+                    placement.Platforms = null; // the tag's current image may support other platforms
+                run.Error.WriteLine($"Warning: {reference} is not pinned to a digest: {e.Message.TrimEnd('.')}. "
                     + "Each node resolves the tag itself, so tasks may run different versions of the image.");
             }
             if (isDenied && auth is null)
@@ -97,7 +94,7 @@ internal static class ImageChoice
         }
     }
 
-    /// <summary>Without the digest that it was pinned to.</summary>
+    /// <summary>Strips the digest from an image reference.</summary>
     internal static string Tagged(string? image) => ShownWords.Image(image, inFull: false);
 
     private static PlatformDto PlatformOf(ImagePlatformDto platform) => new()

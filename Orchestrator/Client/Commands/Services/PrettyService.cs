@@ -5,7 +5,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>A service for people.</summary>
 internal static class PrettyService
 {
     /// <param name="networkOf">name of a network by its id</param>
@@ -146,7 +145,7 @@ internal static class PrettyService
         WriteFiles(text, "Config", "/", container.Configs);
     }
 
-    /// <param name="directory">where a target begins that is no absolute path</param>
+    /// <param name="directory">the base directory of relative targets</param>
     private static void WriteFiles(PrettyText text, string name, string directory, IReadOnlyList<INamedFile>? files)
     {
         foreach (var file in files ?? [])
@@ -186,7 +185,7 @@ internal static class PrettyService
         text.Title("RestartPolicy");
         text.Line("Condition", policy.Condition, 1);
         text.Line("Delay", policy.Delay is { } delay ? DurationSyntax.Format(delay) : null, 1);
-        text.Line("Max attempts", policy.MaxAttempts is { } most and > 0 ? Invariantly.Text(most) : null, 1);
+        text.Line("Max attempts", policy.MaxAttempts is { } max and > 0 ? Invariantly.Text(max) : null, 1);
         text.Line("Window", policy.Window is { } window and > 0 ? DurationSyntax.Format(window) : null, 1);
     }
 

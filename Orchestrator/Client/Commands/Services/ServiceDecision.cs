@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>What becomes of an update that waits after its first tasks, or failed.</summary>
+/// <summary>Promotes or aborts an update, such as one that waits after its canary tasks or has failed.</summary>
 internal static class ServiceDecision
 {
     public static CliCommand BuildPromote() => Build(

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Services;
 
 internal static class ServiceListCommand
 {
-    private static readonly string[] Shown = ["ID", "Name", "Mode", "Replicas", "Image", "Ports"];
+    private static readonly string[] DefaultColumns = ["ID", "Name", "Mode", "Replicas", "Image", "Ports"];
 
     public static CliCommand Build() => new("service ls", "List the services.", RunAsync)
     {
@@ -29,7 +29,7 @@ internal static class ServiceListCommand
         var inFull = run.IsOn("--no-trunc");
         var services = found.OrderBy(service => service.Spec.Name, NaturalOrder.Instance).ToList();
         var hasUrls = services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0);
-        new ListView<ServiceDto>(Columns(inFull), hasUrls ? [.. Shown, "URLs"] : Shown)
+        new ListView<ServiceDto>(Columns(inFull), hasUrls ? [.. DefaultColumns, "URLs"] : DefaultColumns)
             .Write(run, services, service => ShownWords.Id(service.Id, inFull));
     }
 
@@ -48,7 +48,7 @@ internal static class ServiceListCommand
     ];
 }
 
-/// <summary>How a service is described in a word.</summary>
+/// <summary>Formats a service's mode and replica count.</summary>
 internal static class ServiceText
 {
     public static string Mode(ServiceModeDto? mode) => (mode switch
@@ -59,7 +59,7 @@ internal static class ServiceText
         _ => ModeNames.Replicated,
     }).Replace('-', ' ');
 
-    /// <summary>Running of wanted: <c>2/3</c>.</summary>
+    /// <summary>Running and desired tasks: <c>2/3</c>.</summary>
     public static string Replicas(ServiceDto service)
     {
         var status = service.ServiceStatus
@@ -70,8 +70,8 @@ internal static class ServiceText
                 CultureInfo.InvariantCulture, $" ({status.CompletedTasks}/{job.TotalCompletions ?? 1} completed)");
         if (AutoscaledService.PolicyOf(service.Spec) is { } policy)
             text += string.Create(CultureInfo.InvariantCulture, $" (auto {policy.Min}-{policy.Max})");
-        if (service.Spec.TaskTemplate?.Placement?.MaxReplicas is { } most and > 0)
-            text += string.Create(CultureInfo.InvariantCulture, $" (max {most} per node)");
+        if (service.Spec.TaskTemplate?.Placement?.MaxReplicas is { } max and > 0)
+            text += string.Create(CultureInfo.InvariantCulture, $" (max {max} per node)");
         return text;
     }
 }

@@ -24,7 +24,7 @@ internal static class ServiceLogs
         ],
     };
 
-    /// <summary>A service by name first, then a task by id.</summary>
+    /// <summary>The argument is looked up as a service first, then as a task ID.</summary>
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var lines = LogView.Selection(run) with { Task = run.Text("--task") };

@@ -5,26 +5,26 @@ namespace Orchestrator.Client.Commands.Services;
 /// <summary>Sends a service spec, prints the warnings of the response, and adds hints to errors.</summary>
 internal static class ServiceUpdateCalls
 {
-    /// <param name="auth">credentials for the image's registry; null: those that are stored stay</param>
+    /// <param name="auth">credentials for the image's registry; null keeps the stored ones</param>
     public static async Task UpdateAsync(
         Invocation run, ServiceDto service, bool rollback, string? auth, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(service.Spec, ct);
-        var answer = await WithPublishHintAsync(
+        var response = await WithPublishHintAsync(
             service.Spec, () => run.Api.UpdateServiceAsync(service, rollback, auth, ct));
-        Warn(run, answer.Warnings);
+        Warn(run, response.Warnings);
     }
 
     public static async Task<string> CreateAsync(
         Invocation run, ServiceSpecDto spec, string? auth, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(spec, ct);
-        var answer = await WithPublishHintAsync(spec, () => run.Api.CreateServiceAsync(spec, auth, ct));
-        Warn(run, answer.Warnings);
-        return answer.Id;
+        var response = await WithPublishHintAsync(spec, () => run.Api.CreateServiceAsync(spec, auth, ct));
+        Warn(run, response.Warnings);
+        return response.Id;
     }
 
-    /// <summary>What another specification would come to.</summary>
+    /// <summary>A dry run of an update.</summary>
     public static async Task<ServiceChangeDto> PlanUpdateAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(service.Spec, ct);
@@ -34,7 +34,7 @@ internal static class ServiceUpdateCalls
         return plan;
     }
 
-    /// <summary>Where its tasks would go.</summary>
+    /// <summary>A dry run of the placement of a new service's tasks.</summary>
     public static async Task<PlacementPlanDto> PlanAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(spec, ct);
@@ -50,7 +50,7 @@ internal static class ServiceUpdateCalls
             run.Error.WriteLine($"Warning: {warning}");
     }
 
-    /// <summary>Where no port can be published on every node, it can on the hosts that run a task: say how.</summary>
+    /// <summary>Suggests host mode when the routing mesh is unavailable.</summary>
     private static async Task<T> WithPublishHintAsync<T>(ServiceSpecDto spec, Func<Task<T>> send)
     {
         try

@@ -58,7 +58,7 @@ internal static class ServiceWait
             ? last
             : null;
 
-    /// <summary>Of the task that failed last; 1 when that one never ran, or was not to blame.</summary>
+    /// <summary>The exit code of the run's last failed task; 1 if there is no positive exit code.</summary>
     private static async Task<int> CodeAsync(Invocation run, ServiceDto service, ulong number, CancellationToken ct) =>
         (await run.Api.ListTasksAsync([new("service", service.Id)], ct))
             .Where(task => task.JobIteration?.Index == number && task.Status.State is "failed" or "rejected")

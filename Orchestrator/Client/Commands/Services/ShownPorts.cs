@@ -2,38 +2,38 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Ports as lists show them.</summary>
+/// <summary>Formats ports for lists.</summary>
 internal static class ShownPorts
 {
     private const string Host = "host";
 
-    /// <summary><c>*:8080->80/tcp</c> for the whole cluster, the same with <c>(host)</c> where a task runs.</summary>
+    /// <summary><c>*:8080->80/tcp</c> for an ingress port; a host-mode port also gets <c>(host)</c>.</summary>
     public static string OfService(ServiceDto service)
     {
-        var everywhere = (service.Endpoint.Ports ?? []).Where(port => port.PublishMode != Host);
+        var ingress = (service.Endpoint.Ports ?? []).Where(port => port.PublishMode != Host);
         var onHosts = (service.Spec.EndpointSpec?.Ports ?? []).Where(port => port.PublishMode == Host);
-        return string.Join(", ", Rows(everywhere).Concat(onHosts.Select(port => Describe(port) + " (host)")));
+        return string.Join(", ", MergeRanges(ingress).Concat(onHosts.Select(port => Describe(port) + " (host)")));
     }
 
     public static string OfTask(IReadOnlyList<PortConfigDto>? ports) =>
         string.Join(',', (ports ?? []).Select(Describe));
 
-    /// <summary>Ports in a row are one entry, <c>*:8080-8082->80-82/tcp</c>, by the very rules of docker.</summary>
-    private static IEnumerable<string> Rows(IEnumerable<PortConfigDto> ports)
+    /// <summary>Merges consecutive ports by docker's rules: <c>*:8080-8082->80-82/tcp</c>.</summary>
+    private static IEnumerable<string> MergeRanges(IEnumerable<PortConfigDto> ports)
     {
-        var row = new List<PortConfigDto>();
+        var range = new List<PortConfigDto>();
         foreach (var port in ports.OrderBy(port => port.Protocol, StringComparer.Ordinal)
             .ThenBy(port => port.PublishedPort))
         {
-            if (row.Count > 0 && !Continues(row[0], row[^1], port))
+            if (range.Count > 0 && !Continues(range[0], range[^1], port))
             {
-                yield return Describe(row[0], row[^1]);
-                row.Clear();
+                yield return Describe(range[0], range[^1]);
+                range.Clear();
             }
-            row.Add(port);
+            range.Add(port);
         }
-        if (row.Count > 0)
-            yield return Describe(row[0], row[^1]);
+        if (range.Count > 0)
+            yield return Describe(range[0], range[^1]);
     }
 
     private static bool Continues(PortConfigDto first, PortConfigDto last, PortConfigDto port) =>

@@ -2,10 +2,10 @@ using Orchestrator.Client.Commands.Scheduling;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Differences of specifications for people, a line each.</summary>
+/// <summary>Formats spec changes, one per line.</summary>
 internal static class SpecChanges
 {
-    private const int LongestValue = 60;
+    private const int MaxValueLength = 60;
 
     public static void Write(TextWriter output, ServiceChangeDto plan)
     {
@@ -21,8 +21,7 @@ internal static class SpecChanges
             : $"Nothing was changed. {plan.Replaced} of {DecisionText.Count(plan.Tasks, "task")} would be replaced.");
     }
 
-    /// <summary><c>Image: app:1 -> app:2</c>, by the last two parts of the field's name where nothing better is said.
-    /// </summary>
+    /// <summary><c>Image: app:1 -> app:2</c>. Without a subject, uses the last two parts of the field path.</summary>
     public static string Line(SpecChangeDto change)
     {
         var parts = change.Field.Split('.');
@@ -35,5 +34,5 @@ internal static class SpecChanges
         };
     }
 
-    private static string Short(string value) => ShownWords.Truncate(value, LongestValue);
+    private static string Short(string value) => ShownWords.Truncate(value, MaxValueLength);
 }

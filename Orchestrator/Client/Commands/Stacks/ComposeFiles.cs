@@ -4,7 +4,7 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Which Compose files a command reads, and how what is wrong with them is told.</summary>
+/// <summary>Selects and reads the Compose files of a command, and reports their problems.</summary>
 internal static class ComposeFiles
 {
     public const string Profiles = "--profile";
@@ -12,13 +12,13 @@ internal static class ComposeFiles
 
     private const string Files = "--compose-file";
 
-    /// <summary>Where none is named: the first of these that is there.</summary>
-    private static readonly string[] Usual =
+    /// <summary>If no file is given, the first of these that exists is read.</summary>
+    private static readonly string[] DefaultNames =
         ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
 
     public static Option FileFlag => Flag.List(
         Files, "Compose file, Kubernetes manifest, folder of manifests, or - for standard input; later Compose files "
-            + $"override earlier ones (default {Usual[0]} or another standard name)", "file", "-c");
+            + $"override earlier ones (default {DefaultNames[0]} or another standard name)", "file", "-c");
 
     public static Option ProfileFlag => Flag.List(
         Profiles, "Enable the services of a Compose profile; '*' enables all profiles", "profile");
@@ -34,7 +34,7 @@ internal static class ComposeFiles
             : files;
     }
 
-    /// <summary>Warnings are told, and all errors together thrown.</summary>
+    /// <summary>Prints the warnings, and throws all errors in one exception.</summary>
     public static async Task<StackPlan> PlanAsync(
         Invocation run, InputFiles files, string stack, bool builds, CancellationToken ct)
     {
@@ -97,35 +97,35 @@ internal static class ComposeFiles
     private static ComposeInput WithDefaultFiles(InputFiles files, ComposeInput input)
     {
         var selected = StackPlanner.FilesOfVariable(input);
-        if (selected.Length > 0 && !Array.Exists(Usual, name => IsThere(files, files.FullPath(name))))
+        if (selected.Length > 0 && !Array.Exists(DefaultNames, name => IsPresent(files, files.FullPath(name))))
             return input with { Files = [.. selected], IsSelectedByVariable = true };
-        var usual = FindUsual(files);
-        if (selected.Length > 0 && !selected.Select(files.FullPath).SequenceEqual([files.FullPath(usual)]))
-            files.Context.Error.WriteLine($"{usual}: warning: only this file is read, although Docker Compose would "
+        var standard = FindDefault(files);
+        if (selected.Length > 0 && !selected.Select(files.FullPath).SequenceEqual([files.FullPath(standard)]))
+            files.Context.Error.WriteLine($"{standard}: warning: only this file is read, although Docker Compose would "
                 + $"follow {StackPlanner.FileVariable}. To do so, add -c {string.Join(" -c ", selected)}; to read only "
-                + $"this file, add -c {usual}");
-        return input with { Files = [usual] };
+                + $"this file, add -c {standard}");
+        return input with { Files = [standard] };
     }
 
-    private static string FindUsual(InputFiles files)
+    private static string FindDefault(InputFiles files)
     {
-        var found = Array.Find(Usual, name => IsThere(files, files.FullPath(name)))
+        var found = Array.Find(DefaultNames, name => IsPresent(files, files.FullPath(name)))
             ?? throw CliException.Usage(
-                "no Compose file found", $"in {files.Context.Folder}: {string.Join(", ", Usual)}",
+                "no Compose file found", $"in {files.Context.Folder}: {string.Join(", ", DefaultNames)}",
                 $"Specify a file with {Files} FILE, or - for standard input");
-        if (found == Usual[2] && IsThere(files, files.FullPath(Usual[3])))
+        if (found == DefaultNames[2] && IsPresent(files, files.FullPath(DefaultNames[3])))
             files.Context.Error.WriteLine($"{found}: warning: this file is read, although Docker Compose would read "
-                + $"{Usual[3]}. Select one with -c");
+                + $"{DefaultNames[3]}. Select one with -c");
         // Not merged, because an override file often has settings for development.
-        foreach (var name in Usual.Select(name => name.Replace(".", ".override.", StringComparison.Ordinal)))
-            if (IsThere(files, files.FullPath(name)))
+        foreach (var name in DefaultNames.Select(name => name.Replace(".", ".override.", StringComparison.Ordinal)))
+            if (IsPresent(files, files.FullPath(name)))
                 files.Context.Error.WriteLine($"{name}: warning: this file is not read, although Docker Compose would "
                     + $"merge it. To merge it, add -c {found} -c {name}; to leave it out, add -c {found}");
         return found;
     }
 
-    /// <summary>Also when it cannot be read: why is told when it has to be.</summary>
-    private static bool IsThere(InputFiles files, string path)
+    /// <summary>An unreadable file counts as existing. The error is reported when the file is loaded.</summary>
+    private static bool IsPresent(InputFiles files, string path)
     {
         try
         {

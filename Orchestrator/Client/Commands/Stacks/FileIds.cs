@@ -1,14 +1,14 @@
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Services name secrets and configs by their ids, which are only known when these are there.</summary>
+/// <summary>Services refer to secrets and configs by ID, which is known only once they exist.</summary>
 internal static class FileIds
 {
-    /// <summary>Those that the cluster has already, by name.</summary>
+    /// <summary>The IDs of the existing secrets or configs, by name.</summary>
     public static IReadOnlyDictionary<string, string> Before(ImmutableArray<FileStep> steps) =>
         steps.Where(step => step.Before is not null)
             .ToDictionary(step => step.Name, step => step.Before!.Id, StringComparer.Ordinal);
 
-    /// <returns>a copy, without those that have no id</returns>
+    /// <returns>a copy of the spec, without the references that have no ID</returns>
     public static ServiceSpecDto Fill(
         ServiceSpecDto spec, IReadOnlyDictionary<string, string> secrets, IReadOnlyDictionary<string, string> configs)
     {

@@ -28,7 +28,7 @@ internal static class StackConfig
     private static string Objects(Invocation run, InputFiles files)
     {
         var manifests = ManifestFiles.Read(run, files);
-        // The command has no stack name. The shortest one makes no name too long.
+        // The command has no stack name. A one-letter placeholder cannot make an object's name too long.
         ManifestFiles.Plan(
             run, stack: "s", run.Globals.Namespace ?? TargetNamespaces.Default, manifests, existing: null);
         return string.Join("---\n", manifests.Select(one => YamlWriter.Write(one.Body, dollarsAreText: false)));

@@ -6,16 +6,16 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Checks ownership and external objects, which only the files define. Pure.</summary>
 internal static class StackConflicts
 {
-    /// <param name="steps">between these two</param>
+    /// <param name="steps">computed from the plan and the state</param>
     public static ImmutableArray<ComposeProblem> Of(StackPlan plan, StackState state, StackSteps steps) =>
     [
         .. Networks(plan, state),
         .. Missing("secret", plan, plan.Secrets, state.Secrets),
         .. Missing("config", plan, plan.Configs, state.Configs),
-        .. OfOthers("secret", plan, plan.Secrets, steps.Secrets),
-        .. OfOthers("config", plan, plan.Configs, steps.Configs),
-        .. OtherCase("secret", plan.Secrets, state.Secrets),
-        .. OtherCase("config", plan.Configs, state.Configs),
+        .. NotOwned("secret", plan, plan.Secrets, steps.Secrets),
+        .. NotOwned("config", plan, plan.Configs, steps.Configs),
+        .. CaseMismatches("secret", plan.Secrets, state.Secrets),
+        .. CaseMismatches("config", plan.Configs, state.Configs),
         .. Services(plan, state),
         .. Names(plan, steps),
     ];
@@ -66,7 +66,7 @@ internal static class StackConflicts
                 continue;
             else if (StackNames.Of(network.Labels) != plan.Name)
                 yield return Error(place, $"network {name} already exists and does not belong to this stack: "
-                    + OtherName(plan));
+                    + RenameHint(plan));
             else if (string.Join(", ", Differences(request, network)) is { Length: > 0 } other)
                 yield return new ComposeProblem(place, $"{other}: network {name} already exists with different "
                     + "settings, and networks cannot be changed. To recreate it, first run "
@@ -91,35 +91,34 @@ internal static class StackConflicts
     }
 
     private static IEnumerable<ComposeProblem> Missing(
-        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
-        .Where(file => file.Request is null && there.All(one => one.Spec.Name != file.Name))
+        string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
+        .Where(file => file.Request is null && found.All(one => one.Spec.Name != file.Name))
         .Select(file => Error(file.Place, plan.IsFromManifests
             ? $"{kind} {file.Name} does not exist: add the {(kind == "secret" ? "Secret" : "ConfigMap")} that defines "
                 + $"it, or create it with swarmnet {kind} create {file.Name} FILE"
             : $"external {kind} {file.Name} does not exist: create it with "
                 + $"swarmnet {kind} create {file.Name} FILE, or replace external with file"));
 
-    /// <summary>Another content would go to the services of others, and removing the stack would take theirs away.
-    /// </summary>
-    private static IEnumerable<ComposeProblem> OfOthers(
+    /// <summary>Replacing it would change other owners' services, and removing the stack would delete it.</summary>
+    private static IEnumerable<ComposeProblem> NotOwned(
         string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, ImmutableArray<FileStep> steps) =>
         from pair in planned.Zip(steps, (file, step) => (file, step))
         where pair.step is { Kind: FileStepKind.Replace, Before: { } before }
             && StackNames.Of(before.Spec.Labels) != plan.Name
         select Error(pair.file.Place, $"{kind} {pair.file.Name} already exists with different content and does not "
-            + $"belong to this stack: {OtherName(plan)}");
+            + $"belong to this stack: {RenameHint(plan)}");
 
     /// <summary>The managers ignore the case of names, and cannot rename.</summary>
-    private static IEnumerable<ComposeProblem> OtherCase(
-        string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) => planned
+    private static IEnumerable<ComposeProblem> CaseMismatches(
+        string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
         .Where(file => file.Request is not null)
-        .Join(there, file => file.Name, one => one.Spec.Name, (file, one) => (file, other: one.Spec.Name),
+        .Join(found, file => file.Name, one => one.Spec.Name, (file, one) => (file, other: one.Spec.Name),
             StringComparer.OrdinalIgnoreCase)
         .Where(pair => pair.other != pair.file.Name)
         .Select(pair => Error(pair.file.Place, $"{kind} {pair.file.Name} differs from the existing {pair.other} only "
             + "in case: keep that spelling, or remove the existing one first"));
 
-    private static string OtherName(StackPlan plan) => plan.IsFromManifests
+    private static string RenameHint(StackPlan plan) => plan.IsFromManifests
         ? "remove it, or choose another name"
         : "set external: true to use it, or choose another name";
 

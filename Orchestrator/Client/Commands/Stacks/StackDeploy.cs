@@ -9,7 +9,7 @@ internal static class StackDeploy
     public const string UpToDate = "The stack is up to date.";
 
     private const string Prune = "--prune";
-    private const string OnlyTell = "--dry-run";
+    private const string DryRunFlag = "--dry-run";
 
     public static CliCommand Build() => new(
         "stack deploy", "Deploy or update a stack from Compose files or Kubernetes manifests, and wait until it "
@@ -31,7 +31,7 @@ internal static class StackDeploy
             .. StackImages.Flags(),
             .. ConvergenceOptions.Flags(),
             Flag.Switch(StackBuild.FlagName, "Build images with the local Docker and push them to the nodes first"),
-            Flag.Switch(OnlyTell, "Show the changes without applying them; exit code 7 if there are changes"),
+            Flag.Switch(DryRunFlag, "Show the changes without applying them; exit code 7 if there are changes"),
         ],
     };
 
@@ -61,9 +61,9 @@ internal static class StackDeploy
     private static Task<int> DeployAsync(Invocation run, CancellationToken ct)
     {
         var builds = run.IsOn(StackBuild.FlagName);
-        if (builds && run.IsOn(OnlyTell))
-            throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {OnlyTell}");
-        return RunAsync(run, run.IsOn(OnlyTell), builds, ct);
+        if (builds && run.IsOn(DryRunFlag))
+            throw CliException.Usage($"{StackBuild.FlagName} pushes images, so it cannot be used with {DryRunFlag}");
+        return RunAsync(run, run.IsOn(DryRunFlag), builds, ct);
     }
 
     private static async Task<int> RunAsync(Invocation run, bool isPreview, bool builds, CancellationToken ct)

@@ -3,12 +3,12 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>What a deployment would come to, for people: a sign for each thing, and its fields below it.</summary>
+/// <summary>Prints the diff of a deployment: +, ~ or - for each object, with its changed fields below.</summary>
 internal static class StackDifferences
 {
-    private const string Come = "+";
+    private const string Added = "+";
     private const string Changed = "~";
-    private const string Gone = "-";
+    private const string Deleted = "-";
 
     public static void Write(TextWriter output, StackSteps steps)
     {
@@ -18,17 +18,17 @@ internal static class StackDifferences
             return;
         }
         foreach (var service in steps.Removed)
-            output.WriteLine($"{Gone} service {service.Spec.Name}");
+            output.WriteLine($"{Deleted} service {service.Spec.Name}");
         foreach (var name in steps.RemovedNames)
-            output.WriteLine($"{Gone} service name {name.Spec.Name}");
+            output.WriteLine($"{Deleted} service name {name.Spec.Name}");
         foreach (var secret in steps.RemovedSecrets)
-            output.WriteLine($"{Gone} secret {secret.Spec.Name}");
+            output.WriteLine($"{Deleted} secret {secret.Spec.Name}");
         foreach (var config in steps.RemovedConfigs)
-            output.WriteLine($"{Gone} config {config.Spec.Name}");
+            output.WriteLine($"{Deleted} config {config.Spec.Name}");
         foreach (var policy in steps.RemovedBackups)
-            output.WriteLine($"{Gone} backup policy {policy.Volume}");
+            output.WriteLine($"{Deleted} backup policy {policy.Volume}");
         foreach (var network in steps.Networks)
-            output.WriteLine($"{Come} network {network.Name}");
+            output.WriteLine($"{Added} network {network.Name}");
         Write(output, "secret", steps.Secrets);
         Write(output, "config", steps.Configs);
         foreach (var step in steps.Names.Where(step => step.IsChange))
@@ -41,18 +41,18 @@ internal static class StackDifferences
         }
         foreach (var step in steps.Backups)
         {
-            output.WriteLine($"{(step.Before is null ? Come : Changed)} backup policy {step.Volume}");
+            output.WriteLine($"{(step.Before is null ? Added : Changed)} backup policy {step.Volume}");
             foreach (var line in step.Differences)
                 output.WriteLine($"    {line}");
         }
-        output.WriteLine(Sum(steps));
+        output.WriteLine(Summary(steps));
     }
 
     private static void Write(TextWriter output, string kind, ImmutableArray<FileStep> files)
     {
         foreach (var file in files)
             if (file.Kind == FileStepKind.Create)
-                output.WriteLine($"{Come} {kind} {file.Name}");
+                output.WriteLine($"{Added} {kind} {file.Name}");
             else if (file.Kind != FileStepKind.None)
                 output.WriteLine($"{Changed} {kind} {file.Name}: "
                     + (file.Kind == FileStepKind.Label ? "labels changed" : "content changed"));
@@ -60,7 +60,7 @@ internal static class StackDifferences
 
     private static void Write(TextWriter output, ServiceNameStep step)
     {
-        output.WriteLine($"{(step.Before is null ? Come : Changed)} service name {step.Wanted.Name}");
+        output.WriteLine($"{(step.Before is null ? Added : Changed)} service name {step.Wanted.Name}");
         if (step.Before is null)
             return;
         foreach (var (before, after) in Fields(step.Before.Spec).Zip(Fields(step.Wanted)))
@@ -93,7 +93,7 @@ internal static class StackDifferences
     {
         if (step.Before is null)
         {
-            output.WriteLine($"{Come} service {step.Name}: "
+            output.WriteLine($"{Added} service {step.Name}: "
                 + ShownWords.Image(step.Wanted.TaskTemplate?.ContainerSpec?.Image, inFull: false) + Waits(step));
             return;
         }
@@ -119,7 +119,7 @@ internal static class StackDifferences
         ? "the job would run again"
         : $"{change.Replaced} of {DecisionText.Count(change.Tasks, "task")} would be replaced";
 
-    private static string Sum(StackSteps steps) =>
+    private static string Summary(StackSteps steps) =>
         $"Nothing was changed. Services: {steps.Services.Count(step => step.Before is null)} to create, "
             + $"{steps.Services.Count(step => step.Before is not null && step.IsChange)} to change, "
             + $"{steps.Removed.Length} to remove.";

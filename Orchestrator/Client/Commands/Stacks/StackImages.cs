@@ -6,8 +6,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>The images that a service of a stack gets, as <see cref="ImageChoice"/> has it for single services.
-/// </summary>
+/// <summary>Resolves the images of a stack's services, as <see cref="ImageChoice"/> does for one service.</summary>
 internal static class StackImages
 {
     /// <param name="usual">the default of <see cref="ImageFlags.Resolve"/></param>
@@ -24,14 +23,14 @@ internal static class StackImages
         ];
     }
 
-    /// <summary>Writes them into the wanted specification.</summary>
+    /// <summary>Writes the resolved images into the desired spec.</summary>
     public static async Task<ServiceStep> ChooseAsync(
         Invocation run, ServiceStep step, CancellationToken ct)
     {
         var before = step.Before?.Spec.TaskTemplate;
         var (registry, auth) = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
         if (auth == RegistryCredentials.None && before is not null)
-            auth = null; // those that are stored may do
+            auth = null; // keep the stored credentials, which may still work
         var when = run.Choice(ImageFlags.Resolve, ImageFlags.Always, ImageFlags.Changed, ImageFlags.Never);
         await PinAsync(step.Wanted, before, when);
         foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? [])
@@ -45,8 +44,8 @@ internal static class StackImages
         {
             var (image, old) = (spec.Container().Image, stored?.ContainerSpec?.Image);
             if (!ImageName.TryParse(image, out var name) || name.Digest.Length > 0)
-                return; // a program of the host, or pinned in the file
-            var asked = spec.TaskTemplate?.Placement?.Platforms;
+                return; // a host program, or pinned in the file
+            var declared = spec.TaskTemplate?.Placement?.Platforms;
             var isKept = old is not null && ImageChoice.Tagged(old) == ImageChoice.Tagged(image);
             if (isKept && stored?.Placement?.Platforms is { Count: > 0 } platforms)
                 spec.Placement().Platforms = platforms;
@@ -55,8 +54,8 @@ internal static class StackImages
             else if (policy != ImageFlags.Never && await ImageChoice.CanResolveAsync(run, spec, ct))
                 await ImageChoice.PinAsync(
                     run, spec, isNamed: !isKept, name.Registry == registry ? auth : null, isKept ? old : null, ct);
-            if (asked is not null)
-                spec.Placement().Platforms = asked;
+            if (declared is not null)
+                spec.Placement().Platforms = declared;
         }
     }
 

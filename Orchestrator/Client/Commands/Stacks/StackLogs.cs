@@ -21,7 +21,7 @@ internal static class StackLogs
         var (stack, lines) = (run.Arguments[0], LogView.Selection(run));
         var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
         if (services.Count == 0)
-            throw await StackNames.NothingInAsync(run, stack, ct);
+            throw await StackNames.NoStackAsync(run, stack, ct);
         return await LogView.ShowAsync(run, new LogTarget(LogScope.Stack, stack), lines, services, ct);
     }
 }

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>A stack is nothing of its own: what has its name in a label belongs to it.</summary>
+/// <summary>A stack is the set of objects whose stack label has its name.</summary>
 internal static class StackNames
 {
     /// <inheritdoc cref="StackLabels.Applied"/>
@@ -18,7 +18,7 @@ internal static class StackNames
 
     public static string FilterJson(string stack) => FilterSyntax.ToJson([Filter(stack)])!;
 
-    /// <summary>null for a service of no stack.</summary>
+    /// <summary>null if the service belongs to no stack.</summary>
     public static string? Of(ServiceDto service) => Of(service.Spec.Labels);
 
     public static string? Of(IReadOnlyDictionary<string, string>? labels) =>
@@ -28,7 +28,7 @@ internal static class StackNames
     public static string? OriginOf(IReadOnlyDictionary<string, string>? labels) =>
         labels?.GetValueOrDefault(ManifestLabels.Origin);
 
-    /// <summary>The services of all stacks, by the stack's name in the order of people.</summary>
+    /// <summary>The services of all stacks, grouped by stack name in natural order.</summary>
     public static async Task<IReadOnlyList<IGrouping<string, ServiceDto>>> ListAsync(
         Invocation run, CancellationToken ct)
     {
@@ -37,14 +37,14 @@ internal static class StackNames
         return [.. services.GroupBy(service => Of(service) ?? "").OrderBy(stack => stack.Key, NaturalOrder.Instance)];
     }
 
-    /// <returns>what to say when nothing has its label</returns>
-    public static async Task<CliException> NothingInAsync(Invocation run, string stack, CancellationToken ct) => new(
+    /// <returns>the error for a stack without objects</returns>
+    public static async Task<CliException> NoStackAsync(Invocation run, string stack, CancellationToken ct) => new(
         ExitCode.NotFound, $"nothing found in stack: {stack}", null,
         Suggestions.DidYouMean(stack, (await ListAsync(run, ct)).Select(known => known.Key))
             ?? "List the stacks: swarmnet stack ls");
 
-    /// <summary>The names of all that it makes begin with its own.</summary>
-    /// <exception cref="CliException">no such name would be taken</exception>
+    /// <summary>The stack name prefixes the names of the stack's objects.</summary>
+    /// <exception cref="CliException">the name would make those names invalid</exception>
     public static string Check(string name) =>
         name.Length > 0 && char.IsAsciiLetterOrDigit(name[0])
             && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')

@@ -33,31 +33,31 @@ internal static class StackRemove
         };
         return await BatchRun.EachAsync(run, async stack =>
         {
-            var things = await ThingsAsync(run, stack, ct);
-            if (things.Count == 0)
+            var items = await ItemsAsync(run, stack, ct);
+            if (items.Count == 0)
                 run.Error.WriteLine($"Nothing found in stack: {stack}");
             var failures = new List<CliException>();
-            foreach (var thing in things)
+            foreach (var item in items)
             {
-                run.Out.WriteLine($"Removing {thing.Kind} {thing.Name}");
+                run.Out.WriteLine($"Removing {item.Kind} {item.Name}");
                 await run.Out.FlushAsync(ct);
-                var failure = await TryRemoveAsync(api, thing);
+                var failure = await TryRemoveAsync(api, item);
                 // Services stop in order, which can take longer than the removal of a network waits for their tasks.
-                if (failure is not null && thing.Kind == "network" && things.Any(one => one.Kind == "service")
+                if (failure is not null && item.Kind == "network" && items.Any(one => one.Kind == "service")
                     && failures.Count == 0 && !run.IsOn("--detach"))
                 {
-                    await StopAsync(run, stack, ct);
-                    failure = await TryRemoveAsync(api, thing);
+                    await WaitForTasksAsync(run, stack, ct);
+                    failure = await TryRemoveAsync(api, item);
                 }
                 if (failure is not null)
                     failures.Add(failure);
             }
             if (failures.Count == 0)
                 await StackRecording.RemoveAsync(run, stack, ct);
-            if (failures.Count == 0 && things.Any(thing => StackNames.OriginOf(thing.Labels) is not null))
+            if (failures.Count == 0 && items.Any(item => StackNames.OriginOf(item.Labels) is not null))
                 await CommonNetworks.RemoveUnusedAsync(run, run.Out, ct);
-            if (things.Count > 0 && failures.Count == 0 && !run.IsOn("--detach"))
-                await StopAsync(run, stack, ct);
+            if (items.Count > 0 && failures.Count == 0 && !run.IsOn("--detach"))
+                await WaitForTasksAsync(run, stack, ct);
             if (failures.Count > 0)
                 throw new CliException(
                     failures[0].ExitCode, $"failed to remove some resources from stack: {stack}",
@@ -65,8 +65,8 @@ internal static class StackRemove
         });
     }
 
-    /// <summary>In the order in which they can go.</summary>
-    private static async Task<IReadOnlyList<StackThing>> ThingsAsync(Invocation run, string stack, CancellationToken ct)
+    /// <summary>Lists the stack's objects in removal order.</summary>
+    private static async Task<IReadOnlyList<StackItem>> ItemsAsync(Invocation run, string stack, CancellationToken ct)
     {
         var filter = StackNames.FilterJson(stack);
         var services = await run.Api.ListServicesAsync(filter, withStatus: false, ct);
@@ -79,19 +79,19 @@ internal static class StackRemove
         ServiceUpdateCalls.Warn(run, [.. policies.Select(BackupConflicts.RemovalWarning)]);
         return
         [
-            .. policies.Select(one => new StackThing(
+            .. policies.Select(one => new StackItem(
                 "backup policy", one.Volume, null, api => api.RemoveBackupPolicyAsync(one.Volume, ct))),
-            .. Sorted(services.Select(one => new StackThing(
+            .. Sorted(services.Select(one => new StackItem(
                 "service", one.Spec.Name ?? one.Id, one.Spec.Labels, api => api.RemoveServiceAsync(one.Id, ct)))),
-            .. Sorted(names.Select(one => new StackThing(
+            .. Sorted(names.Select(one => new StackItem(
                 "service name", one.Spec.Name!, one.Spec.Labels, api => api.RemoveServiceNameAsync(one.Id, ct)))),
             .. Sorted(secrets.Select(one => OfFile(TaskFileClient.Secret, one))),
             .. Sorted(configs.Select(one => OfFile(TaskFileClient.Config, one))),
-            .. Sorted(networks.Select(one => new StackThing(
+            .. Sorted(networks.Select(one => new StackItem(
                 "network", one.Name, one.Labels, api => api.RemoveNetworkAsync(one.Id, ct)))),
         ];
 
-        StackThing OfFile(ArgumentKind kind, TaskFileDto file) =>
+        StackItem OfFile(ArgumentKind kind, TaskFileDto file) =>
             new(kind.Word, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
     }
 
@@ -108,19 +108,19 @@ internal static class StackRemove
         await RequestPlan.PostAsync(run, [.. requests], new(), $"stack {stack}", isSubmission: false, ct);
     }
 
-    private static IOrderedEnumerable<StackThing> Sorted(IEnumerable<StackThing> things) =>
-        things.OrderBy(thing => thing.Name, NaturalOrder.Instance);
+    private static IOrderedEnumerable<StackItem> Sorted(IEnumerable<StackItem> items) =>
+        items.OrderBy(item => item.Name, NaturalOrder.Instance);
 
     /// <returns>the refusal; null if the object is gone</returns>
-    private static async Task<CliException?> TryRemoveAsync(ApiClient api, StackThing thing)
+    private static async Task<CliException?> TryRemoveAsync(ApiClient api, StackItem item)
     {
         try
         {
-            await thing.RemoveAsync(api);
+            await item.RemoveAsync(api);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
-            // Somebody else was faster.
+            // Removed concurrently.
         }
         catch (CliException e) when (e.Status is not null)
         {
@@ -129,8 +129,8 @@ internal static class StackRemove
         return null;
     }
 
-    /// <summary>Tasks on nodes that do not answer are not waited for: nobody can say when they end.</summary>
-    private static async Task StopAsync(Invocation run, string stack, CancellationToken ct)
+    /// <summary>Waits for the tasks to stop, except those on down nodes, which cannot report it.</summary>
+    private static async Task WaitForTasksAsync(Invocation run, string stack, CancellationToken ct)
     {
         var printer = ProgressPrinter.For(run.Context);
         await new Poller(run.Context.Clock, Period, printer.Note).UntilAsync(async () =>
@@ -152,6 +152,6 @@ internal static class StackRemove
         }, ct);
     }
 
-    private sealed record StackThing(
+    private sealed record StackItem(
         string Kind, string Name, IReadOnlyDictionary<string, string>? Labels, Func<ApiClient, Task> RemoveAsync);
 }

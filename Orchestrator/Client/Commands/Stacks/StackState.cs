@@ -11,10 +11,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>What the cluster has, as far as a stack may be made of it.</summary>
+/// <summary>The existing cluster objects that are relevant to a stack.</summary>
 internal sealed record StackState
 {
-    /// <summary>At least those whose names begin with that of the stack; others' services may be among them.</summary>
+    /// <summary>At least the services with the stack's name prefix. Some may belong to other owners.</summary>
     public IReadOnlyList<ServiceDto> Services { get; init; } = [];
 
     public IReadOnlyList<NetworkDto> Networks { get; init; } = [];
@@ -31,8 +31,8 @@ internal sealed record StackState
     /// <summary>Read only for manifests.</summary>
     public GatewayPortsDto Gateway { get; init; } = new();
 
-    /// <summary>Names of the secrets that hold something else than the plan has for them.</summary>
-    public IReadOnlySet<string> OtherSecrets { get; init; } = ImmutableHashSet<string>.Empty;
+    /// <summary>Names of the secrets whose data differs from the plan.</summary>
+    public IReadOnlySet<string> ChangedSecrets { get; init; } = ImmutableHashSet<string>.Empty;
 
     public static async Task<StackState> ReadAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
@@ -48,12 +48,12 @@ internal sealed record StackState
             Names = isRecent ? await RequireNamesAsync(run, ct) : prunes ? await AnyNamesAsync(run, null, ct) : [],
         };
         state = await state.CompareSecretsAsync(run, plan, ct);
-        var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.OtherSecrets.Count > 0
+        var mayAffectBackups = prunes || !plan.Backups.IsEmpty || state.ChangedSecrets.Count > 0
             || state.Services.Any(service => service.Spec.Mounts().Any());
         return mayAffectBackups ? state with { Backups = await run.Api.TryListBackupPoliciesAsync(ct) } : state;
     }
 
-    /// <summary>The whole namespace, without <see cref="OtherSecrets"/>.</summary>
+    /// <summary>The whole namespace, without <see cref="ChangedSecrets"/>.</summary>
     public static async Task<StackState> ReadAllAsync(Invocation run, CancellationToken ct) => new()
     {
         Names = await RequireNamesAsync(run, ct),
@@ -74,7 +74,7 @@ internal sealed record StackState
     }
 
     public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>
-        this with { OtherSecrets = await OtherAsync(run, plan.Secrets, Secrets, ct) };
+        this with { ChangedSecrets = await ChangedSecretsAsync(run, plan.Secrets, Secrets, ct) };
 
     /// <summary>None if the daemon is too old for service names.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> AnyNamesAsync(
@@ -111,7 +111,7 @@ internal sealed record StackState
         Invocation run, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>
         planned.IsEmpty ? [] : await run.Api.ListFilesAsync(kind, null, ct);
 
-    private static async Task<IReadOnlySet<string>> OtherAsync(
+    private static async Task<IReadOnlySet<string>> ChangedSecretsAsync(
         Invocation run, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> secrets, CancellationToken ct)
     {
         var other = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
@@ -123,8 +123,8 @@ internal sealed record StackState
     }
 
     /// <summary>
-    /// The data of a secret is never shown. An update with the labels that it has changes nothing, and is refused when
-    /// the data is another.
+    /// Compares a secret's data, which the API never returns. An update with unchanged labels is a no-op, and is
+    /// rejected if the data differs.
     /// </summary>
     public static async Task<bool> HasAsync(
         Invocation run, TaskFileDto secret, TaskFileSpecDto wanted, CancellationToken ct)

@@ -6,13 +6,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>What it takes to make a plan of what the cluster has. Pure.</summary>
+/// <summary>The changes that bring the cluster from its current state to the plan. Pure.</summary>
 internal sealed record StackSteps
 {
-    /// <summary>Those that are not there yet. One that is there cannot be changed.</summary>
+    /// <summary>The networks to create. Existing networks cannot be changed.</summary>
     public ImmutableArray<NetworkCreateDto> Networks { get; init; } = [];
 
-    /// <summary>All that the stack has, also those that stay as they are.</summary>
+    /// <summary>Includes the unchanged ones.</summary>
     public ImmutableArray<FileStep> Secrets { get; init; } = [];
 
     /// <inheritdoc cref="Secrets"/>
@@ -32,7 +32,7 @@ internal sealed record StackSteps
 
     public ImmutableArray<BackupPolicyDto> RemovedBackups { get; init; } = [];
 
-    /// <summary>Services that the files have no more.</summary>
+    /// <summary>Services that are no longer in the files.</summary>
     public ImmutableArray<ServiceDto> Removed { get; init; } = [];
 
     public ImmutableArray<ServiceNameDto> RemovedNames { get; init; } = [];
@@ -65,10 +65,10 @@ internal sealed record StackSteps
         && Names.All(step => !step.IsChange) && RemovedNames.IsEmpty && RemovedSecrets.IsEmpty
         && RemovedConfigs.IsEmpty && Backups.IsEmpty && RemovedBackups.IsEmpty;
 
-    /// <param name="prunes">what the files have no more goes</param>
+    /// <param name="prunes">also remove the objects that are no longer in the files</param>
     public static StackSteps Between(StackPlan plan, StackState state, bool prunes)
     {
-        var there = state.Services.Where(service => StackNames.Of(service) == plan.Name)
+        var existing = state.Services.Where(service => StackNames.Of(service) == plan.Name)
             .ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var networks = state.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         var policies = (state.Backups ?? []).ToDictionary(policy => policy.Volume, StringComparer.Ordinal);
@@ -79,13 +79,13 @@ internal sealed record StackSteps
                 .. plan.Networks.Where(network => network.Request is { } request && !networks.Contains(request.Name!))
                     .Select(network => network.IsCommon ? CommonNetworks.Marked(network.Request!) : network.Request!),
             ],
-            Secrets = Files(plan.Secrets, state.Secrets, (_, file) => !state.OtherSecrets.Contains(file.Name!)),
+            Secrets = Files(plan.Secrets, state.Secrets, (_, file) => !state.ChangedSecrets.Contains(file.Name!)),
             Configs = Files(plan.Configs, state.Configs, (before, file) =>
                 (before.Spec.Data ?? default).Span.SequenceEqual((file.Data ?? default).Span)),
             Services =
             [
                 .. plan.Services.Select(service =>
-                    Step(service, there.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests)),
+                    Step(service, existing.GetValueOrDefault(service.Spec.Name ?? ""), plan.IsFromManifests)),
             ],
             Names =
             [
@@ -130,9 +130,9 @@ internal sealed record StackSteps
         bool IsOfStack(IReadOnlyDictionary<string, string>? labels) => StackNames.Of(labels) == plan.Name
             && (plan.IsFromManifests || plan.Name != StackNames.Applied || StackNames.OriginOf(labels) is null);
 
-        ImmutableArray<TaskFileDto> Dropped(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there) =>
+        ImmutableArray<TaskFileDto> Dropped(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing) =>
         [
-            .. there.Where(file => plan.IsFromManifests && IsOfStack(file.Spec.Labels)
+            .. existing.Where(file => plan.IsFromManifests && IsOfStack(file.Spec.Labels)
                     && StackNames.OriginOf(file.Spec.Labels) is not null)
                 .ExceptBy(planned.Select(file => file.Name), file => file.Spec.Name)
                 .OrderBy(file => file.Spec.Name, StringComparer.Ordinal),
@@ -159,10 +159,10 @@ internal sealed record StackSteps
     ];
 
     private static ImmutableArray<FileStep> Files(
-        ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> there,
+        ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing,
         Func<TaskFileDto, TaskFileSpecDto, bool> hasData)
     {
-        var known = there.ToDictionary(file => file.Spec.Name ?? "", StringComparer.Ordinal);
+        var known = existing.ToDictionary(file => file.Spec.Name ?? "", StringComparer.Ordinal);
         return [.. planned.Select(file => Step(file, known.GetValueOrDefault(file.Name), hasData))];
     }
 
@@ -174,7 +174,7 @@ internal sealed record StackSteps
             (_, null) => FileStepKind.Create,
             ({ } wanted, { } has) when !hasData(has, wanted) || has.Spec.Templating?.Name != wanted.Templating?.Name =>
                 FileStepKind.Replace,
-            // One of others with the same content is taken as it is, so that it is there when the stack is gone.
+            // Another owner's object with the same content keeps its labels, so that it outlives the stack.
             ({ } wanted, { } has) => IsSame(wanted.Labels, has.Spec.Labels)
                 || StackNames.Of(wanted.Labels) != StackNames.Of(has.Spec.Labels)
                 ? FileStepKind.None
@@ -186,8 +186,8 @@ internal sealed record StackSteps
         (first ?? ImmutableDictionary<string, string>.Empty).ToHashSet()
             .SetEquals(second ?? ImmutableDictionary<string, string>.Empty);
 
-    /// <summary>How often tasks were replaced by hand is nothing that the files could say.</summary>
-    /// <param name="keepsScale">a spec without a number of replicas keeps the present one</param>
+    /// <summary>Keeps the stored ForceUpdate counter, which the files cannot specify.</summary>
+    /// <param name="keepsScale">a spec without a replica count keeps the current count</param>
     private static ServiceStep Step(PlannedService planned, ServiceDto? before, bool keepsScale)
     {
         var wanted = planned.Spec;
@@ -221,34 +221,34 @@ internal enum FileStepKind
     None,
     Create,
 
-    /// <summary>Another content: a version of its own, under the same name.</summary>
+    /// <summary>The content differs: a new version is created under the same name.</summary>
     Replace,
 
-    /// <summary>Only its labels are others.</summary>
+    /// <summary>Only the labels differ.</summary>
     Label,
 }
 
 /// <summary>A secret or a config.</summary>
-/// <param name="Wanted">null: it is of others, and stays as it is</param>
-/// <param name="Before">null: it is not there yet</param>
+/// <param name="Wanted">null for an external object, which is left unchanged</param>
+/// <param name="Before">null if it does not exist yet</param>
 internal sealed record FileStep(string Name, TaskFileSpecDto? Wanted, TaskFileDto? Before, FileStepKind Kind);
 
-/// <param name="Before">null: it is not there yet</param>
+/// <param name="Before">null if it does not exist yet</param>
 internal sealed record ServiceNameStep(ServiceNameSpecDto Wanted, ServiceNameDto? Before)
 {
     public bool IsChange => Before is null || !ServiceNameRules.AreSame(Wanted, Before.Spec);
 }
 
-/// <param name="Before">null: it is not there yet</param>
+/// <param name="Before">null if it does not exist yet</param>
 internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
 {
-    /// <summary>Credentials for the image's registry; null: those that are stored stay.</summary>
+    /// <summary>Credentials for the image's registry; null keeps the stored ones.</summary>
     public string? RegistryAuth { get; init; }
 
-    /// <summary>What the managers say that differs; null for a new one, and when they did not say.</summary>
+    /// <summary>The diff from the managers; null for a new service, or if they returned none.</summary>
     public ServiceChangeDto? Change { get; init; }
 
-    /// <summary>Where the tasks of a new one would go; null when the managers did not say.</summary>
+    /// <summary>The planned placement of a new service's tasks; null if the managers returned none.</summary>
     public PlacementPlanDto? Placement { get; init; }
 
     /// <summary>An older manager's refusal of the preview, which other changes of the stack may resolve.</summary>

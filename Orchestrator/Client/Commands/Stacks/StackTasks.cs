@@ -22,11 +22,11 @@ internal static class StackTasks
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var stack = run.Arguments[0];
-        var asked = run.Filters("id", "name", "node", "desired-state");
+        var filters = run.Filters("id", "name", "node", "desired-state");
         var rows = await TaskListing.RowsAsync(
-            run, [.. asked, StackNames.Filter(stack)], !run.IsOn("--no-resolve"), ct);
+            run, [.. filters, StackNames.Filter(stack)], !run.IsOn("--no-resolve"), ct);
         if (rows.Count == 0)
-            throw await StackNames.NothingInAsync(run, stack, ct);
+            throw await StackNames.NoStackAsync(run, stack, ct);
         TaskRows.Write(run, rows);
         return ExitCode.Ok;
     }

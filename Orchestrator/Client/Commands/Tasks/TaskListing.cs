@@ -3,10 +3,10 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Tasks;
 
-/// <summary>Tasks with the names of what they belong to, newest first within a slot.</summary>
+/// <summary>Lists tasks with their service and node names, newest first within a slot.</summary>
 internal static class TaskListing
 {
-    /// <param name="named">false: services and nodes stand there by their ids</param>
+    /// <param name="named">false shows the IDs of services and nodes instead</param>
     public static async Task<IReadOnlyList<TaskRow>> RowsAsync(
         Invocation run, IReadOnlyList<KeyValuePair<string, string>> filters, bool named, CancellationToken ct)
     {

@@ -11,7 +11,6 @@ internal sealed record TaskRow(TaskDto Task, string Service, string Node, bool P
     public string Name => $"{Service}.{ShownWords.Slot(Task) ?? Task.NodeId}";
 }
 
-/// <summary>How tasks are listed.</summary>
 internal static class TaskRows
 {
     private const int HistoryErrorLength = 60;
@@ -81,7 +80,7 @@ internal static class TaskRows
     private static string CurrentState(TaskStatusDto status, DateTimeOffset now) =>
         $"{ShownWords.Capitalize(status.State)} {Ages.Ago(status.Timestamp, now)}".TrimEnd();
 
-    /// <summary>What became of the newest task of a slot is told in full, what ended others in short.</summary>
+    /// <summary>The error of a slot's newest task is shown in full. Older errors are truncated.</summary>
     private static string Error(TaskRow row, bool inFull) => row.Task.Status.Err is { Length: > 0 } error
         ? $"\"{(row.Previous && !inFull ? ShownWords.Truncate(error, HistoryErrorLength) : error)}\""
         : "";

@@ -7,7 +7,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Usage;
 
-/// <summary>As <c>docker stats</c>, for the whole cluster.</summary>
+/// <summary>Like <c>docker stats</c>, for the whole cluster.</summary>
 internal static class TopCommand
 {
     private const string Nodes = "nodes";
@@ -16,8 +16,8 @@ internal static class TopCommand
     private const string Containers = "containers";
     private const string Requests = "traffic";
 
-    /// <summary>Between two looks: shorter, and the share of a processor would jump.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    /// <summary>The time between two samples. A shorter one would make the CPU percentage noisy.</summary>
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
 
     private static readonly string[] Common =
         ["CPUPerc", "CPUBounds", "MemUsage", "MemBounds", "NetIO", "BlockIO", "PIDs"];
@@ -65,7 +65,7 @@ internal static class TopCommand
         var before = subject == Requests ? null : await usage.ReadAsync(ct);
         for (var isShown = false; ; isShown = true)
         {
-            var pause = Task.Delay(Pause, run.Context.Clock, ct);
+            var pause = Task.Delay(SampleInterval, run.Context.Clock, ct);
             var traffic = subject == Requests ? await ReadAsync(() => usage.ReadTrafficAsync(ct))
                 : subject == Services ? await ReadAsync(() => TrafficOrNoneAsync(usage, ct))
                 : new TrafficDto();
@@ -142,7 +142,7 @@ internal static class TopCommand
         }).OrderBy(row => row.Name, NaturalOrder.Instance),
     ];
 
-    /// <summary>What fits on the terminal: a line that wraps could not be drawn over.</summary>
+    /// <summary>Crops the text to the terminal, because a wrapped line cannot be redrawn.</summary>
     private static IReadOnlyList<string> Lines(Invocation run, string text)
     {
         var (width, height) = run.Context.TerminalSize();

@@ -2,31 +2,31 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Networks, volumes, secrets and configs that others made.</summary>
+/// <summary>Reads the name of an external network, volume, secret or config.</summary>
 internal static class ExternalName
 {
     private const string External = "external";
     private const string Name = "name";
 
-    /// <returns>null when the stack makes it itself</returns>
-    public static string? Of(Section thing, string key)
+    /// <returns>null if the object is not external</returns>
+    public static string? Of(Section section, string key)
     {
-        var name = thing.Text(Name);
-        if (thing.Find(External) is YamlMap)
+        var name = section.Text(Name);
+        if (section.Find(External) is YamlMap)
         {
-            var part = thing.Part(External)!;
+            var part = section.Part(External)!;
             name = part.Text(Name) ?? name;
             part.Close();
         }
-        else if (thing.Flag(External) != true)
+        else if (section.Flag(External) != true)
         {
             return null;
         }
-        foreach (var entry in thing.Entries)
+        foreach (var entry in section.Entries)
             if (entry.Key is not (External or Name) && !entry.Value.IsNull && !Interpolation.IsExtension(entry.Key))
-                thing.Error(entry.Key, "an external object is used as it is and cannot be configured here: remove "
+                section.Error(entry.Key, "an external object is used as it is and cannot be configured here: remove "
                     + "either this key or external");
-        thing.WarnOfUnreadExtensions();
+        section.WarnOfUnreadExtensions();
         return name ?? key;
     }
 }

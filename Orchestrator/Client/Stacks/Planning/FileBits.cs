@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Who may do what with a file, as octal number.</summary>
+/// <summary>Parses octal file modes.</summary>
 internal static class FileBits
 {
     /// <summary>0444</summary>
@@ -11,13 +11,13 @@ internal static class FileBits
 
     private const string Key = "mode";
     private const string Octal = "0o";
-    private const uint Most = 0xFFF;
+    private const uint MaxMode = 0xFFF;
 
-    /// <summary>The key <c>mode</c>; null when it is absent or wrong.</summary>
+    /// <summary>Reads the key <c>mode</c>; null if it is absent or invalid.</summary>
     public static uint? Of(Section section)
     {
         var bits = section.Read(Key, Parse);
-        // People mean an octal number; what Docker's tools print is a decimal one.
+        // Users intend an octal number, but Docker's tools print modes in decimal.
         if (bits is not null && section.Find(Key) is YamlText { IsQuoted: false, Text: [not '0', ..] text }
             && uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
             section.Warning(Key, $"swarmnet reads {text} as octal 0{text}, but docker reads it as decimal (octal "
@@ -25,17 +25,17 @@ internal static class FileBits
         return bits;
     }
 
-    /// <exception cref="FormatException">it is none</exception>
+    /// <exception cref="FormatException">the text is not an octal mode</exception>
     public static uint Parse(string text)
     {
         var digits = text.StartsWith(Octal, StringComparison.Ordinal) ? text[Octal.Length..] : text;
         uint bits = 0;
         foreach (var digit in digits)
-            bits = digit is >= '0' and <= '7' && (bits * 8) + (uint)(digit - '0') is <= Most and var next
+            bits = digit is >= '0' and <= '7' && (bits * 8) + (uint)(digit - '0') is <= MaxMode and var next
                 ? next
-                : throw Wrong();
-        return digits.Length > 0 ? bits : throw Wrong();
+                : throw InvalidMode();
+        return digits.Length > 0 ? bits : throw InvalidMode();
     }
 
-    private static FormatException Wrong() => new("expected an octal file mode, such as 0440");
+    private static FormatException InvalidMode() => new("expected an octal file mode, such as 0440");
 }

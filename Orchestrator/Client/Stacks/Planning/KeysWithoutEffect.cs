@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>What a service may say for a single container, and what to write in its place.</summary>
+/// <summary>Compose keys for standalone containers that are ignored here, each with a suggested alternative.</summary>
 internal static class KeysWithoutEffect
 {
     private const string CpuLimit = "use deploy: { resources: { limits: { cpus: \"0.5\" } } }";

@@ -4,12 +4,12 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Stacks.Planning;
 
 /// <summary>
-/// A map of the file, asked for one value after the other. What is wrong is noted, and what nobody asked for is no key
-/// that exists: there is no other list of keys.
+/// Reads a YAML map key by key and collects its problems. There is no separate schema: a key that no caller has read
+/// is reported as unknown.
 /// </summary>
 internal sealed class Section(YamlMap map, string path, ProblemList problems)
 {
-    private readonly HashSet<string> _asked = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _readKeys = new(StringComparer.Ordinal);
 
     public ComposePlace Place => map.Place;
 
@@ -22,7 +22,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     /// <summary>null when it is absent or empty.</summary>
     public YamlValue? Find(string key)
     {
-        _asked.Add(key);
+        _readKeys.Add(key);
         return map.Find(key);
     }
 
@@ -35,7 +35,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     public void Error(string text) => problems.Error(Place, $"{path}: {text}");
 
-    /// <param name="place">when it is a line below that of the key</param>
+    /// <param name="place">overrides the key's location, for a problem on a later line</param>
     public void Error(string key, string text, ComposePlace? place = null) =>
         problems.Error(place ?? PlaceOf(key), $"{At(key)}: {text}");
 
@@ -47,12 +47,12 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     {
         null => null,
         YamlText text => text.Text,
-        var other => Refuse(key, other, "a string"),
+        var other => TypeError(key, other, "a string"),
     };
 
     public bool? Flag(string key) => Read(key, ParseFlag);
 
-    public long? Whole(string key, long least = 0) => Read(key, text => ParseWhole(text, least));
+    public long? Whole(string key, long least = 0) => Read(key, text => ParseInteger(text, least));
 
     public ulong? Count(string key) => (ulong?)Whole(key);
 
@@ -61,7 +61,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     public long? Bytes(string key) => Read(key, SizeSyntax.ParseBytes);
 
-    /// <summary>In billionths.</summary>
+    /// <summary>In NanoCPUs.</summary>
     public long? Cpus(string key) => Read(key, SizeSyntax.ParseNanoCpus);
 
     public double? Ratio(string key) => Read(key, text =>
@@ -70,9 +70,9 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
 
     public string? Word(string key, params string[] allowed) => Text(key) is not { } text ? null
         : Array.Find(allowed, word => string.Equals(word, text, StringComparison.OrdinalIgnoreCase))
-            ?? Refuse(key, map.Find(key)!, "one of " + string.Join(", ", allowed));
+            ?? TypeError(key, map.Find(key)!, "one of " + string.Join(", ", allowed));
 
-    /// <summary>A text alone is a list of one.</summary>
+    /// <summary>A single string is read as a list of one.</summary>
     public ImmutableArray<YamlText> Texts(string key)
     {
         if (Find(key) is not { } value)
@@ -95,7 +95,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             return [];
         if (value is YamlList list)
             return list.Items.Where(item => !item.IsNull);
-        Refuse(key, value, "a list (each item starts with -)");
+        TypeError(key, value, "a list (each item starts with -)");
         return [];
     }
 
@@ -106,7 +106,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             yield break;
         if (ShortForms.Pairs(value) is not { } pairs)
         {
-            Refuse(key, value, "a map (NAME: value) or a list (- NAME=value)");
+            TypeError(key, value, "a map (NAME: value) or a list (- NAME=value)");
             yield break;
         }
         foreach (var entry in pairs.Entries)
@@ -133,7 +133,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         return texts.IsEmpty ? null : texts;
     }
 
-    /// <summary>A section below; null when it is absent.</summary>
+    /// <summary>A nested section; null if it is absent.</summary>
     public Section? Part(string key) => Find(key) is { } value ? Of(value, At(key)) : null;
 
     public Section? Of(YamlValue value, string below)
@@ -146,14 +146,14 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         return value.IsNull ? new Section(new YamlMap([], value.Place), below, problems) : null;
     }
 
-    /// <summary>The sections below by their names, or by a list of names alone.</summary>
+    /// <summary>Nested sections by name, from a map or from a list of names.</summary>
     public IEnumerable<KeyValuePair<string, Section>> Parts(string key)
     {
         if (Find(key) is not { } value)
             yield break;
         if (ShortForms.Names(value) is not { } named)
         {
-            Refuse(key, value, "a map or a list of names");
+            TypeError(key, value, "a map or a list of names");
             yield break;
         }
         foreach (var entry in named.Entries)
@@ -161,7 +161,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
                 yield return KeyValuePair.Create(entry.Key, part);
     }
 
-    /// <summary>Warns when the key is there, and not only to say no.</summary>
+    /// <summary>Warns that the key has no effect, unless its value is empty, false or 0.</summary>
     public void Ignore(string key, string instead, bool zeroIsValue = false)
     {
         if (Find(key) is not (null or YamlText { Text: "" or "false" or "0" } or YamlList { Items.IsEmpty: true })
@@ -169,14 +169,14 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
             Warning(key, $"has no effect: {instead}");
     }
 
-    /// <summary>Refuses every key that was not asked for.</summary>
+    /// <summary>Reports every key that was not read as unknown.</summary>
     public void Close()
     {
         foreach (var entry in map.Entries)
-            if (!_asked.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
+            if (!_readKeys.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
                 problems.Error(entry.KeyPlace, $"{At(Shown.Short(entry.Key))}: unknown key. "
-                    + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
-                        ?? $"Valid keys: {string.Join(", ", _asked.Order(StringComparer.Ordinal))}"));
+                    + (Suggestions.DidYouMean(Shown.Short(entry.Key), _readKeys)
+                        ?? $"Valid keys: {string.Join(", ", _readKeys.Order(StringComparer.Ordinal))}"));
         // At the top level, an extension may define an anchor.
         if (path.Length > 0)
             WarnOfUnreadExtensions();
@@ -185,8 +185,8 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     public void WarnOfUnreadExtensions()
     {
         foreach (var entry in map.Entries)
-            if (MisplacedExtensions.IsOurs(entry.Key) && !_asked.Contains(entry.Key))
-                Warning(entry.Key, "has no effect. " + (Suggestions.DidYouMean(Shown.Short(entry.Key), _asked)
+            if (MisplacedExtensions.IsOurs(entry.Key) && !_readKeys.Contains(entry.Key))
+                Warning(entry.Key, "has no effect. " + (Suggestions.DidYouMean(Shown.Short(entry.Key), _readKeys)
                     ?? MisplacedExtensions.Advice));
     }
 
@@ -207,7 +207,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         }
     }
 
-    private string? Refuse(string key, YamlValue value, string need)
+    private string? TypeError(string key, YamlValue value, string need)
     {
         problems.Error(value.Place, $"{At(key)}: expected {need}, but found {Shown.Kind(value)}");
         return null;
@@ -220,7 +220,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         _ => throw new FormatException("expected true or false"),
     };
 
-    private static long ParseWhole(string text, long least) =>
+    private static long ParseInteger(string text, long least) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
             && number >= least
             ? number

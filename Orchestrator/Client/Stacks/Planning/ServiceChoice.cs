@@ -2,8 +2,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The services of the files, and those among them that are wanted: with one of the profiles, or without any.
-/// </summary>
+/// <summary>Selects the services to deploy: those with an enabled profile, and those without a profile.</summary>
 internal sealed class ServiceChoice
 {
     private const string Profiles = "profiles";
@@ -55,7 +54,7 @@ internal sealed class ServiceChoice
     /// <summary>Also true for a service whose profile is not enabled.</summary>
     public bool Defines(string key) => _profiles.ContainsKey(key);
 
-    /// <returns>what is wrong with naming this service in another; null when nothing is</returns>
+    /// <returns>why another service cannot refer to this one; null if it can</returns>
     public string? ProblemOf(string key)
     {
         if (_wanted.ContainsKey(key))

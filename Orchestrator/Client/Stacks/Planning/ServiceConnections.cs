@@ -3,15 +3,15 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>How a service is reached: its networks, or whose it shares, and its ports.</summary>
+/// <summary>A service's networks, network mode and published ports.</summary>
 internal sealed class ServiceConnections
 {
     private const string Mode = "network_mode";
     private const string Networks = "networks";
-    private const string OfService = "service:";
+    private const string ServicePrefix = "service:";
 
-    /// <summary>Networks that every node has of its own, where no service has a name.</summary>
-    private static readonly string[] OfNodes = ["host", "bridge", "none"];
+    /// <summary>Node-local networks, which have no service discovery.</summary>
+    private static readonly string[] NodeLocal = ["host", "bridge", "none"];
 
     private ServiceConnections()
     {
@@ -21,7 +21,7 @@ internal sealed class ServiceConnections
 
     public IReadOnlyList<PortConfigDto>? Ports { get; private init; }
 
-    /// <summary>By which the service shares the network of another one.</summary>
+    /// <summary>The label for <c>network_mode: service:NAME</c>, if that mode is set.</summary>
     public ImmutableArray<KeyValuePair<string, string>> Labels { get; private init; } = [];
 
     public static ServiceConnections Of(string key, Section service, Stack stack)
@@ -34,15 +34,15 @@ internal sealed class ServiceConnections
             service.Warning("ports", mode == "host"
                 ? "has no effect: with network_mode: host, the task already uses the node's ports"
                 : $"has no effect with network_mode: {Shown.Short(mode)}");
-        if (OfNodes.Contains(mode))
+        if (NodeLocal.Contains(mode))
             return new ServiceConnections { Attachments = [new NetworkAttachmentDto { Target = mode }] };
-        if (stack.Services.ProblemOf(mode[OfService.Length..]) is { } problem)
+        if (stack.Services.ProblemOf(mode[ServicePrefix.Length..]) is { } problem)
             service.Error(Mode, problem);
         else
             return new ServiceConnections
             {
                 Labels = [KeyValuePair.Create(
-                    ServiceOptions.NetworkFrom.Label, stack.Marks.HostNameOf(mode[OfService.Length..]))],
+                    ServiceOptions.NetworkFrom.Label, stack.Marks.HostNameOf(mode[ServicePrefix.Length..]))],
             };
         return new ServiceConnections();
     }
@@ -56,7 +56,7 @@ internal sealed class ServiceConnections
     }
 
     private static bool IsSupported(string mode) =>
-        OfNodes.Contains(mode) || mode.StartsWith(OfService, StringComparison.Ordinal);
+        NodeLocal.Contains(mode) || mode.StartsWith(ServicePrefix, StringComparison.Ordinal);
 
     private static bool NamesNetworks(Section service) =>
         service.Find(Networks) is not (null or YamlList { Items.IsEmpty: true } or YamlMap { Entries.IsEmpty: true });
@@ -100,7 +100,7 @@ internal sealed class ServiceConnections
         IReadOnlyDictionary<string, string>? options) => new()
         {
             Target = name,
-            Aliases = OfNodes.Contains(name) ? aliases : [.. aliases ?? [], key, .. implied],
+            Aliases = NodeLocal.Contains(name) ? aliases : [.. aliases ?? [], key, .. implied],
             DriverOpts = options,
         };
 }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>What a service says about each of its containers.</summary>
+/// <summary>Builds the container spec of a Compose service.</summary>
 internal static class ServiceContainer
 {
     private const string AllCapabilities = "ALL";
@@ -57,7 +57,7 @@ internal static class ServiceContainer
                 ? "use stack deploy --build, or set image to the name of the built image" : "add image: NAME:TAG"));
             return null;
         }
-        // A program of the nodes, where they run those in place of containers.
+        // An absolute path names a host program, for nodes that run processes instead of containers.
         if (text[0] == '/' || ImageName.IsDigest(text))
             return text;
         if (!ImageName.TryParse(text, out var image))
@@ -84,7 +84,7 @@ internal static class ServiceContainer
         return labels;
     }
 
-    /// <summary>A text is split as a shell does it; a list stays as it is.</summary>
+    /// <summary>A string is split by shell rules; a list is used unchanged.</summary>
     public static IReadOnlyList<string>? Words(Section service, string key)
     {
         if (service.Find(key) is not YamlText text)
@@ -151,7 +151,7 @@ internal static class ServiceContainer
         return dns == new DnsConfigDto() ? null : dns;
     }
 
-    /// <summary>As Docker's tools send them: what is both added and dropped is added.</summary>
+    /// <summary>As in Docker, a capability that is both added and dropped is added.</summary>
     private static (IReadOnlyList<string>? Added, IReadOnlyList<string>? Dropped) Capabilities(Section service)
     {
         var added = Capabilities(service, "cap_add");

@@ -5,8 +5,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Stacks.Planning;
 
 /// <summary>
-/// How many tasks a service has, where they go, what they may use and how they are replaced: the section
-/// <c>deploy</c>, and the keys of the service that say the same for a single container.
+/// Reads replicas, placement, resources and update policies from the <c>deploy</c> section and from the equivalent
+/// service-level keys.
 /// </summary>
 internal sealed class ServiceDeployment(Section service)
 {
@@ -72,7 +72,7 @@ internal sealed class ServiceDeployment(Section service)
         return planned;
     }
 
-    /// <summary>Of a service whose completion is awaited. The default policy would run it again and again.</summary>
+    /// <summary>For a service whose completion is awaited. The default policy would restart it forever.</summary>
     public RestartPolicyDto? RestartOfOneShot()
     {
         var policy = Restart();
@@ -103,13 +103,13 @@ internal sealed class ServiceDeployment(Section service)
     public ResourcesDto? Resources()
     {
         var resources = _deploy.Part("resources");
-        var (most, least) = (resources?.Part("limits"), resources?.Part("reservations"));
+        var (max, least) = (resources?.Part("limits"), resources?.Part("reservations"));
         var limits = new ResourceLimitsDto
         {
-            NanoCpus = Either(most?.Cpus("cpus"), "resources.limits.cpus", service.Cpus, "cpus") ?? 0,
-            MemoryBytes = Either(most?.Bytes("memory"), "resources.limits.memory", service.Bytes, "mem_limit") ?? 0,
+            NanoCpus = Either(max?.Cpus("cpus"), "resources.limits.cpus", service.Cpus, "cpus") ?? 0,
+            MemoryBytes = Either(max?.Bytes("memory"), "resources.limits.memory", service.Bytes, "mem_limit") ?? 0,
             Pids = Either(
-                most?.Whole("pids", least: -1), "resources.limits.pids", key => service.Whole(key, least: -1),
+                max?.Whole("pids", least: -1), "resources.limits.pids", key => service.Whole(key, least: -1),
                 "pids_limit") ?? 0,
         };
         limits.Pids = Math.Max(0, limits.Pids);
@@ -122,7 +122,7 @@ internal sealed class ServiceDeployment(Section service)
         };
         least?.Ignore("devices", "declare a generic resource on the nodes, and use generic_resources: "
             + "[{ discrete_resource_spec: { kind: gpu, value: 1 } }]");
-        foreach (var section in new[] { most, least, resources })
+        foreach (var section in new[] { max, least, resources })
             section?.Close();
         var (hasLimits, hasReservations) = (limits != new ResourceLimitsDto(), reservations != new NodeResourcesDto());
         return !hasLimits && !hasReservations ? null : new ResourcesDto
@@ -132,7 +132,7 @@ internal sealed class ServiceDeployment(Section service)
         };
     }
 
-    /// <summary>Behind all others: what nobody asked for is refused.</summary>
+    /// <summary>Call last: reports the keys that were not read as unknown.</summary>
     public void Close() => _deploy.Close();
 
     private static List<PlacementPreferenceDto>? Preferences(Section placement)
@@ -170,7 +170,7 @@ internal sealed class ServiceDeployment(Section service)
         return resources.Count > 0 ? resources : null;
     }
 
-    /// <summary><c>linux/arm64/v8</c>; the variant is the image's affair.</summary>
+    /// <summary>Parses <c>linux/arm64/v8</c>. The variant is ignored, since it only concerns the image.</summary>
     private static PlatformDto Platform(string text) => text.Split('/') switch
     {
         [var os, var architecture, ..] => new PlatformDto { Os = os, Architecture = architecture },
@@ -182,8 +182,8 @@ internal sealed class ServiceDeployment(Section service)
         ["no" or "false"] => new SimpleRestart("none", null),
         ["always" or "unless-stopped"] => new SimpleRestart("any", null),
         ["on-failure"] => new SimpleRestart("on-failure", null),
-        ["on-failure", var most]
-            when ulong.TryParse(most, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts) =>
+        ["on-failure", var max]
+            when ulong.TryParse(max, NumberStyles.None, CultureInfo.InvariantCulture, out var attempts) =>
             new SimpleRestart("on-failure", attempts),
         _ => throw new FormatException("expected no, always, unless-stopped, on-failure or on-failure:3"),
     };

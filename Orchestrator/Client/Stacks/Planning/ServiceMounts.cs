@@ -2,7 +2,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Volumes, folders of the nodes and memory that containers see as folders.</summary>
+/// <summary>Reads a service's volume, bind and tmpfs mounts.</summary>
 internal sealed class ServiceMounts(Section service, Stack stack)
 {
     private const string Volumes = "volumes";

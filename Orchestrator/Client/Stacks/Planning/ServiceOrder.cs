@@ -2,17 +2,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>For which services one waits with its start, and of which it shares something.</summary>
+/// <summary>Reads a service's dependencies: <c>depends_on</c> and <c>volumes_from</c>.</summary>
 internal static class ServiceOrder
 {
     private const string DependsOn = "depends_on";
     private const string VolumesFrom = "volumes_from";
     private const string Completed = "service_completed_successfully";
 
-    /// <summary>The labels that say it.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Labels(Section service, Stack stack)
     {
-        var waits = string.Join(',', Waits(service, stack));
+        var waits = string.Join(',', Dependencies(service, stack));
         if (waits.Length > 0)
             yield return KeyValuePair.Create(ServiceOptions.DependsOn.Label, waits);
         var sources = string.Join(',', Sources(service, stack));
@@ -27,7 +26,7 @@ internal static class ServiceOrder
             .Where(entry => ConditionOf(entry.Value) == Completed).Select(entry => entry.Key),
     ];
 
-    /// <summary>Each service behind those that it waits for, else as they are written.</summary>
+    /// <summary>Sorts each service after its dependencies, and otherwise keeps the file order.</summary>
     public static ImmutableArray<string> Sort(ServiceChoice services)
     {
         var sorted = ImmutableArray.CreateBuilder<string>();
@@ -56,7 +55,7 @@ internal static class ServiceOrder
     private static string? ConditionOf(Section options) =>
         options.Word("condition", "service_started", "service_healthy", Completed);
 
-    private static IEnumerable<string> Waits(Section service, Stack stack)
+    private static IEnumerable<string> Dependencies(Section service, Stack stack)
     {
         foreach (var (other, options) in service.Parts(DependsOn))
         {

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Makes the request of one service.</summary>
+/// <summary>Builds the spec of one Compose service.</summary>
 internal static class ServicePlanner
 {
     public static PlannedService Plan(string key, Section service, Stack stack)
@@ -64,7 +64,7 @@ internal static class ServicePlanner
     private static IReadOnlyList<T>? References<T>(ImmutableArray<NamedFile> files, Func<NamedFile, T> describe) =>
         files.IsEmpty ? null : [.. files.Select(describe)];
 
-    /// <summary>When nodes ask the registry: what the policies of single hosts mean here.</summary>
+    /// <summary>Maps Compose's <c>pull_policy</c> to the pull policy label.</summary>
     private static IEnumerable<KeyValuePair<string, string>> Pull(Section service, bool builds)
     {
         switch (service.Text("pull_policy"))

@@ -8,7 +8,7 @@ internal static class ServicePorts
 {
     private const string Key = "ports";
     private const string Example = "use a value such as \"8080:80\" or \"53:53/udp\"";
-    private const int Most = 1000;
+    private const int MaxPorts = 1000;
 
     public static IReadOnlyList<PortConfigDto>? Of(Section service)
     {
@@ -26,9 +26,9 @@ internal static class ServicePorts
             {
                 service.Error(Key, e.Message, item.Place);
             }
-            if (ports.Count > Most)
+            if (ports.Count > MaxPorts)
             {
-                service.Error(Key, $"a service can publish at most {Most} ports");
+                service.Error(Key, $"a service can publish at most {MaxPorts} ports");
                 return null;
             }
         }
@@ -88,7 +88,7 @@ internal static class ServicePorts
             throw new FormatException("target must be a single port: for a range, use \"8080-8082:80-82\"");
         if (mode == "host")
         {
-            // Left out they would mean: as it was.
+            // Always set, because an omitted field keeps its stored value.
             planned.HostIp = address;
             planned.PublishedPortEnd = published.Count > 1 ? published.Last : 0;
         }
@@ -113,7 +113,7 @@ internal static class ServicePorts
 
     private static string Mode(Section port)
     {
-        // An old manual says so, and the engines have always taken it for ingress.
+        // An old manual documents "overlay", and Docker engines have always treated it as ingress.
         if (port.Text("mode") != "overlay")
             return port.Word("mode", "ingress", "host") ?? "ingress";
         port.Warning("mode", "overlay is not a valid mode, so ingress is used instead");
@@ -129,6 +129,6 @@ internal static class ServicePorts
     };
 
     private static PortRange ParseRange(string text) =>
-        PortRange.Parse(Shown.Short(text), Example) is var range && range.Count <= Most ? range
-        : throw new FormatException($"the range {text} has more than {Most} ports");
+        PortRange.Parse(Shown.Short(text), Example) is var range && range.Count <= MaxPorts ? range
+        : throw new FormatException($"the range {text} has more than {MaxPorts} ports");
 }

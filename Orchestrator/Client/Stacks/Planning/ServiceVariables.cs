@@ -2,7 +2,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>What containers find in their environment: from files first, then what the service says itself.</summary>
+/// <summary>Builds a container's environment. <c>environment</c> overrides <c>env_file</c>.</summary>
 internal static class ServiceVariables
 {
     private const string EnvFile = "env_file";
@@ -17,12 +17,12 @@ internal static class ServiceVariables
             values[name] = value;
         foreach (var (name, value) in own)
             values[name] = value;
-        // A name alone takes the variable away that the image sets.
+        // A name without a value unsets the image's variable.
         return values.Count == 0 ? null
             : [.. values.Select(pair => pair.Value is null ? pair.Key : $"{pair.Key}={pair.Value}")];
     }
 
-    /// <summary>Of all files that the key names. A later file overrides an earlier one, and may refer to it.</summary>
+    /// <summary>Reads all files of the key. A later file overrides an earlier one, and may refer to it.</summary>
     /// <param name="own">further variables that the files may refer to</param>
     public static Dictionary<string, string?> FromFiles(
         Section service, string key, StackReading reading, Dictionary<string, string?>? own = null)

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>What the services of the files share.</summary>
+/// <summary>State that is shared while the services of a stack are planned.</summary>
 internal sealed class Stack
 {
     public Stack(Section root, string name, StackReading reading, ServiceChoice services)
@@ -59,7 +59,7 @@ internal sealed class Stack
     public SortedSet<string> LocalFolders { get; } = new(StringComparer.Ordinal);
 }
 
-/// <summary>Where values come from that are not in the Compose files themselves.</summary>
+/// <summary>Access to referenced files and to variables.</summary>
 internal sealed record StackReading(SourceFiles Sources, ProjectVariables Variables)
 {
     /// <summary>An included project has variables of its own.</summary>

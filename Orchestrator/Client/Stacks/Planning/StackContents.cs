@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The secrets of the files, or the configs, and which of them services have.</summary>
+/// <summary>The top-level secrets or configs of a stack. Tracks which of them services use.</summary>
 internal sealed class StackContents
 {
     public const string Secrets = "secrets";
@@ -21,7 +21,7 @@ internal sealed class StackContents
     public StackContents(Section root, string kind, StackMarks marks, StackReading reading)
     {
         (_kind, _reading) = (kind, reading);
-        // The managers take no two names that differ in the size of letters only.
+        // The managers reject names that differ only in case.
         var keys = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (key, content) in root.Parts(kind))
         {
@@ -32,7 +32,7 @@ internal sealed class StackContents
         }
     }
 
-    /// <summary>Those that the stack makes, and those of others that a service has. Each name is there once.</summary>
+    /// <summary>The objects that the stack creates, and the external ones in use. Each name appears once.</summary>
     public ImmutableArray<PlannedFile> Wanted =>
     [
         .. _known.Where(pair => _used.Contains(pair.Key)
@@ -40,7 +40,7 @@ internal sealed class StackContents
             .Select(pair => pair.Value).DistinctBy(file => file.Name),
     ];
 
-    /// <summary>What a service has of them, by name.</summary>
+    /// <summary>A service's references, sorted by name.</summary>
     public ImmutableArray<NamedFile> Of(Section service)
     {
         var references = new List<NamedFile>();
@@ -146,12 +146,12 @@ internal sealed class StackContents
         if (data?.Length >= limit)
             content.Error($"the content is too large ({data.Length} bytes): it must be smaller than {limit} bytes");
         else if (data?.Length == 0)
-            // The managers would refuse it, and take an update without data for one of the labels.
+            // The managers reject empty data on creation, and treat an update without data as a label update.
             content.Error("the content is empty: at least one byte is required");
         return data ?? [];
     }
 
-    /// <returns>null when it is not set, which is said</returns>
+    /// <returns>null, with an error reported, if the variable is not set</returns>
     private string? ValueOf(Section content, string variable)
     {
         var value = _reading.VariablesAt(content.Place).Find(variable);
@@ -160,7 +160,7 @@ internal sealed class StackContents
         return value;
     }
 
-    /// <returns>null when it cannot be read, which is said</returns>
+    /// <returns>null, with an error reported, if the file cannot be read</returns>
     private byte[]? ReadFile(string key, Section content, string file)
     {
         var place = content.PlaceOf("file");
@@ -170,5 +170,5 @@ internal sealed class StackContents
 }
 
 /// <summary>A secret or a config as a file of a service's containers.</summary>
-/// <param name="Name">that it has in the cluster</param>
+/// <param name="Name">the object's name in the cluster</param>
 internal sealed record NamedFile(string Name, FileTargetDto Target);

@@ -2,7 +2,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The networks of the files, and which of them services are on.</summary>
+/// <summary>The top-level networks of a stack. Tracks which of them services use.</summary>
 internal sealed class StackNetworks
 {
     public const string Default = "default";
@@ -24,10 +24,10 @@ internal sealed class StackNetworks
         _known.TryAdd(Default, Create(marks.NameOf(Default), marks, root.Place));
     }
 
-    /// <summary>Two keys may stand for one network, which is there once.</summary>
+    /// <summary>A network appears once, even if two keys refer to it.</summary>
     public ImmutableArray<PlannedNetwork> Used => [.. _used.Values.DistinctBy(network => network.Name)];
 
-    /// <returns>its name in the cluster; null when there is none, which is said</returns>
+    /// <returns>the network's name in the cluster; null, with an error reported, if it is not defined</returns>
     public string? Use(string key, ComposePlace place, string path)
     {
         if (!_known.TryGetValue(key, out var network))
@@ -62,7 +62,7 @@ internal sealed class StackNetworks
         {
             Name = name,
             Driver = driver,
-            // Else each node's engine would have one of its own, and no service could be on it.
+            // Otherwise the network would be node-local, and services could not attach to it.
             Scope = driver == Overlay ? null : "swarm",
             Options = options,
             Internal = network.Flag("internal") ?? false,

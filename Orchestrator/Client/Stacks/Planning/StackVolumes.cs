@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The volumes of the files. Nodes make them when a task needs them.</summary>
+/// <summary>The top-level volumes of a stack. A node creates a volume when a task needs it.</summary>
 internal sealed class StackVolumes
 {
     private readonly SortedDictionary<string, StackVolume> _known = new(StringComparer.Ordinal);
@@ -24,7 +24,7 @@ internal sealed class StackVolumes
         }
     }
 
-    /// <returns>null when there is none, which is said</returns>
+    /// <returns>null, with an error reported, if the volume is not defined</returns>
     public StackVolume? Find(string key, ComposePlace place, string path)
     {
         if (_known.TryGetValue(key, out var volume))
@@ -95,5 +95,5 @@ internal sealed class StackVolumes
     }
 }
 
-/// <param name="Name">that it has on the nodes</param>
+/// <param name="Name">the volume's name on the nodes</param>
 internal sealed record StackVolume(string Name, VolumeOptionsDto Options, bool IsExternal = false);

@@ -3,8 +3,8 @@ using System.Text;
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>
-/// <c>NAME=value</c>, a line each: <c>.env</c> and what <c>env_file</c> names. Quotes hold spaces, <c>#</c> and line
-/// ends; within single ones only <c>\'</c> has a meaning.
+/// Parses <c>.env</c> and <c>env_file</c> files: one <c>NAME=value</c> per line. Quoted values may contain spaces,
+/// <c>#</c> and newlines. In single quotes, the only escape is <c>\'</c>.
 /// </summary>
 internal sealed class EnvironmentFile
 {
@@ -25,9 +25,9 @@ internal sealed class EnvironmentFile
         ProblemList problems) =>
         (_text, _file, _outside, _values, _problems) = (text.ReplaceLineEndings("\n"), file, outside, values, problems);
 
-    /// <param name="outside">variables that win over those of the files within their values</param>
+    /// <param name="outside">variables that take precedence over those of the files during interpolation</param>
     /// <param name="values">those of earlier files; gets this file's, with null for a name without a value</param>
-    /// <param name="isRaw">all behind the sign is the value, quotes too</param>
+    /// <param name="isRaw">everything after the separator is the value, including quotes</param>
     /// <param name="onRewritten">called with the name of each variable whose value differs from its raw text</param>
     public static void Read(
         string text, ComposeFile file, Func<string, string?> outside, Dictionary<string, string?> values,
@@ -57,7 +57,7 @@ internal sealed class EnvironmentFile
             name = name[Export.Length..].TrimStart();
         if (!IsName(name))
         {
-            // Often it is a later line of a key or the like, which nobody else is to see.
+            // The error omits the line, which is often part of a multi-line secret such as a key.
             _problems.Error(place, "the line does not start with a variable name: write NAME=value, and put "
                 + "multi-line values in quotes");
             Skip(line.Length + 1);
@@ -84,7 +84,7 @@ internal sealed class EnvironmentFile
     {
         if (_isRaw)
             return RestOfLine();
-        // Before the space at its start goes: that too makes a comment of what follows.
+        // Look for a comment before skipping leading spaces, because a leading " #" also starts one.
         var comment = RestOfLine().IndexOf(" #", StringComparison.Ordinal);
         var plain = comment < 0 ? RestOfLine() : RestOfLine()[..comment];
         Skip(RestOfLine().Length - RestOfLine().TrimStart().Length);

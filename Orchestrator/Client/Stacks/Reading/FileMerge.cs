@@ -3,8 +3,8 @@ using System.Collections.Frozen;
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>
-/// How a later file changes an earlier one: maps are merged, lists are joined, anything else is replaced, and what
-/// means the same thing twice is there once.
+/// Merges a later Compose file into an earlier one. Maps are merged, lists are concatenated without duplicates, and
+/// other values are replaced.
 /// </summary>
 internal static class FileMerge
 {
@@ -85,7 +85,7 @@ internal static class FileMerge
             ? Merge(first, second, path)
             : above;
 
-    /// <summary>Options of one driver mean nothing to another.</summary>
+    /// <summary>Options are not merged if the log drivers differ.</summary>
     private static YamlValue Logging(YamlValue below, YamlValue above, string path)
     {
         if (below is not YamlMap first || above is not YamlMap second)
@@ -164,7 +164,7 @@ internal static class FileMerge
             : Joined(ShortForms.Hosts(below), ShortForms.Hosts(above), item =>
                 (item as YamlText)?.Text.Replace('=', ':'));
 
-    /// <param name="keyOf">two items of one key mean the same thing; null: it is like no other</param>
+    /// <param name="keyOf">a later item replaces earlier ones with the same key; null never matches</param>
     private static YamlList Joined(YamlValue below, YamlValue above, Func<YamlValue, string?> keyOf)
     {
         var later = ShortForms.List(above).Items;

@@ -3,10 +3,10 @@ using Orchestrator.Client.Stacks.Planning;
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>
-/// Relative paths start from the folder of their own file. Where files become one, those that start from elsewhere than
-/// it does are written in full.
+/// Relative paths start from the folder of their own file. When files are merged, the paths of files in other folders
+/// are made absolute.
 /// </summary>
-/// <param name="folder">where the paths of that one file start; empty: nobody knows</param>
+/// <param name="folder">the base folder of the merged file; empty if unknown</param>
 internal sealed class FullPaths(string folder)
 {
     private const string Mounts = "services.*.volumes";
@@ -38,7 +38,7 @@ internal sealed class FullPaths(string folder)
         {
             Mark = list.Mark,
         },
-        // The source of others is the name of a volume.
+        // Only a bind mount's source is a path. Other sources are volume names.
         YamlMap map when path != Mounts || map.Find("type") is YamlText { Text: "bind" } => Write(map, path),
         _ => value,
     };
@@ -47,7 +47,7 @@ internal sealed class FullPaths(string folder)
         ? text with { Text = Full(source, text) + text.Text[source.Length..] }
         : text;
 
-    /// <summary>A variable that is not filled in may hold a full path.</summary>
+    /// <summary>A path that starts with an uninterpolated variable is kept, since it may be absolute.</summary>
     private string Full(string path, YamlValue from) =>
         path is [] or ['/' or '~' or '$', ..] || from.Place.Source.Folder == folder
             ? path

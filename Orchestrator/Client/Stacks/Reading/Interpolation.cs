@@ -1,20 +1,20 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Puts variables into all values of a file. Names stay as they are.</summary>
+/// <summary>Interpolates variables in all values of a file. Keys are not interpolated.</summary>
 internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList problems)
 {
-    /// <summary>Names of the values that the present one is in.</summary>
+    /// <summary>The keys that lead to the current value.</summary>
     private readonly List<string> _path = [];
 
-    // An anchor brings a text to several places: what is wrong with it is said once.
-    private readonly HashSet<(ComposePlace, string)> _refused = [];
+    // An anchor can repeat a value in several places. Its error is reported only once.
+    private readonly HashSet<(ComposePlace, string)> _reported = [];
 
-    private long _weight;
+    private long _expandedLength;
 
     public YamlMap Apply(YamlMap file) => new(
         [.. file.Entries.Select(entry => IsUnread(entry.Key) ? entry : Apply(entry))], file.Place);
 
-    /// <summary>What people keep for themselves; where it is used by an anchor, its variables count there.</summary>
+    /// <summary>A user-defined <c>x-</c> key. Anchored content is interpolated where it is used.</summary>
     public static bool IsExtension(string key) => key.StartsWith("x-", StringComparison.Ordinal);
 
     /// <summary>A top-level extension other than our own, which is an ordinary section.</summary>
@@ -44,16 +44,16 @@ internal sealed class Interpolation(Func<string, string?> valueOf, ProblemList p
         {
             var expanded = VariableText.Expand(text.Text, valueOf, name => problems.Warning(text.Place,
                 $"the variable {name} is not set, so an empty string is used. Set a default with ${{{name}:-text}}"));
-            _weight += expanded.Length;
-            if (_weight > YamlReader.Heaviest)
+            _expandedLength += expanded.Length;
+            if (_expandedLength > YamlReader.Heaviest)
                 throw problems.Fatal(
                     text.Place, $"after interpolation, the file is larger than {YamlReader.Heaviest / 1_000_000} MB");
             return text with { Text = expanded, IsQuoted = true };
         }
         catch (FormatException e)
         {
-            // The text may be a password: its name has to do.
-            if (_refused.Add((text.Place, text.Text)))
+            // The value may be a password, so the error names only its key.
+            if (_reported.Add((text.Place, text.Text)))
                 problems.Error(text.Place, $"{string.Join('.', _path.Select(Shown.Short))}: {e.Message}");
             return text;
         }

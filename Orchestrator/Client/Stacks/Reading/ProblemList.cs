@@ -1,23 +1,23 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Gathers what is found, so that people see all of it at once.</summary>
+/// <summary>Collects errors and warnings, so that all are reported at once.</summary>
 internal sealed class ProblemList
 {
-    private const int MostErrors = 100;
+    private const int MaxErrors = 100;
 
     /// <summary>Repeats in other places do not count, so that they cannot crowd out another warning.</summary>
-    private const int MostWarnings = 500;
+    private const int MaxWarnings = 500;
 
     private readonly List<ComposeProblem> _all = [];
 
-    // What an anchor repeats is said once.
-    private readonly HashSet<ComposeProblem> _said = [];
+    // A problem that an anchor repeats is reported once.
+    private readonly HashSet<ComposeProblem> _reported = [];
     private readonly HashSet<string> _details = new(StringComparer.Ordinal);
     private int _errors;
 
     public bool HasErrors => _errors > 0;
 
-    /// <summary>Errors first, else in the order of the files.</summary>
+    /// <summary>Errors first, then sorted by file and line.</summary>
     public ImmutableArray<ComposeProblem> All =>
     [
         .. _all.OrderByDescending(problem => problem.IsError)
@@ -27,7 +27,7 @@ internal sealed class ProblemList
 
     public void Error(ComposePlace place, string text)
     {
-        if (Add(new ComposeProblem(place, text.Trim(), IsError: true)) && ++_errors >= MostErrors)
+        if (Add(new ComposeProblem(place, text.Trim(), IsError: true)) && ++_errors >= MaxErrors)
             throw new ComposeException(All);
     }
 
@@ -36,7 +36,7 @@ internal sealed class ProblemList
     public void Warning(ComposePlace place, string subject, string detail) =>
         Warn(new(place, $"{subject}: {detail.Trim()}", IsError: false) { Subject = subject });
 
-    /// <summary>For what makes it pointless to go on: to be thrown.</summary>
+    /// <summary>Records an error that ends the reading, and returns the exception to throw.</summary>
     public ComposeException Fatal(ComposePlace place, string text)
     {
         Error(place, text);
@@ -46,7 +46,7 @@ internal sealed class ProblemList
     private void Warn(ComposeProblem warning)
     {
         const string Omitted = "further warnings are not shown";
-        if (_details.Contains(warning.Detail) || (_details.Count < MostWarnings && _details.Add(warning.Detail)))
+        if (_details.Contains(warning.Detail) || (_details.Count < MaxWarnings && _details.Add(warning.Detail)))
             Add(warning);
         else if (_details.Add(Omitted))
             Add(new ComposeProblem(warning.Place, Omitted, IsError: false));
@@ -54,7 +54,7 @@ internal sealed class ProblemList
 
     private bool Add(ComposeProblem problem)
     {
-        if (!_said.Add(problem))
+        if (!_reported.Add(problem))
             return false;
         _all.Add(problem);
         return true;

@@ -1,12 +1,10 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>
-/// Some files as one: with their variables, later ones over earlier ones, and with what they include and extend.
-/// </summary>
+/// <summary>Reads Compose files, interpolates and merges them, and resolves include and extends.</summary>
 internal sealed class ProjectReader
 {
-    private const int LongestChain = 32;
-    private const int MostServices = 1000;
+    private const int MaxDepth = 32;
+    private const int MaxServices = 1000;
     private const string Extends = "extends";
 
     private readonly SourceFiles _sources;
@@ -22,7 +20,7 @@ internal sealed class ProjectReader
 
     public ProjectVariables Variables { get; }
 
-    /// <exception cref="ComposeException">a file is not there, or no Compose file</exception>
+    /// <exception cref="ComposeException">a file is missing or is not a Compose file</exception>
     public static YamlMap Read(
         ImmutableArray<ComposeFile> files, SourceFiles sources, ProblemList problems, ProjectVariables variables) =>
         new ProjectReader(sources, problems, [], variables).Read(files);
@@ -54,7 +52,7 @@ internal sealed class ProjectReader
             throw _problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
         MisplacedExtensions.WarnAtTopLevel(map, _problems);
-        return Variables.StayWritten ? map : new Interpolation(Variables.Find, _problems).Apply(map);
+        return Variables.AreLiteral ? map : new Interpolation(Variables.Find, _problems).Apply(map);
     }
 
     private YamlMap? Include(YamlValue value, ComposeFile by)
@@ -67,10 +65,10 @@ internal sealed class ProjectReader
             _problems.Error(value.Place, "include requires a file path, such as - ./db/compose.yml");
             return null;
         }
-        if (files.FirstOrDefault(path => path == by.Path || _including.Contains(path)) is { } ring)
-            throw _problems.Fatal(value.Place, $"{ring} includes itself");
-        if (_including.Length >= LongestChain)
-            throw _problems.Fatal(value.Place, $"includes are nested more than {LongestChain} files deep");
+        if (files.FirstOrDefault(path => path == by.Path || _including.Contains(path)) is { } cycle)
+            throw _problems.Fatal(value.Place, $"{cycle} includes itself");
+        if (_including.Length >= MaxDepth)
+            throw _problems.Fatal(value.Place, $"includes are nested more than {MaxDepth} files deep");
         var folder = value is YamlMap options && options.Find("project_directory") is YamlText given
             ? _sources.FullPath(given.Text, by.Folder)
             : Path.GetDirectoryName(files[0]) ?? "/";
@@ -97,7 +95,7 @@ internal sealed class ProjectReader
         return model;
     }
 
-    /// <summary>No included file changes the objects of another one: that would be hard to find.</summary>
+    /// <summary>Included files may not override each other's objects, which would be hard to debug.</summary>
     private YamlMap Join(YamlMap model, YamlMap included)
     {
         foreach (var section in included.Entries)
@@ -123,8 +121,8 @@ internal sealed class ProjectReader
     {
         if (model.Find("services") is not YamlMap services)
             return model;
-        if (services.Entries.Length > MostServices)
-            throw _problems.Fatal(services.Place, $"there are more than {MostServices} services");
+        if (services.Entries.Length > MaxServices)
+            throw _problems.Fatal(services.Place, $"there are more than {MaxServices} services");
         var entries = ImmutableArray.CreateBuilder<YamlEntry>(services.Entries.Length);
         var weight = 0L;
         foreach (var entry in services.Entries)
@@ -146,9 +144,9 @@ internal sealed class ProjectReader
         if (service.Find(Extends) is not { } extends)
             return service;
         var own = service.Without(Extends);
-        if (depth > LongestChain)
+        if (depth > MaxDepth)
             throw _problems.Fatal(
-                extends.Place, $"the service extends itself, or extends is nested more than {LongestChain} deep");
+                extends.Place, $"the service extends itself, or extends is nested more than {MaxDepth} deep");
         WarnOfUnknownKeys(extends, Extends, "service", "file");
         var name = extends is YamlMap map ? map.Find("service") : extends;
         if (name is not YamlText { Text: var wanted })
@@ -178,7 +176,7 @@ internal sealed class ProjectReader
                     + $"are {string.Join(", ", known)}");
     }
 
-    /// <returns>its services</returns>
+    /// <returns>the file's services section</returns>
     private YamlMap? ExtendedFile(YamlText file)
     {
         var path = _sources.FullPath(file.Text, file.Place.Source.Folder);

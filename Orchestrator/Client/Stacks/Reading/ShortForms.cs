@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>The short ways to write a map or a list, as the long ones.</summary>
+/// <summary>Converts the short syntax of maps and lists to the long syntax.</summary>
 internal static class ShortForms
 {
     /// <summary><c>[A=1, B]</c> as <c>{A: 1, B: null}</c>; null when it is neither a map nor a list of texts.</summary>
@@ -20,7 +20,7 @@ internal static class ShortForms
     public static YamlValue Build(YamlValue value) =>
         value is YamlText ? new YamlMap([new YamlEntry("context", value.Place, value)], value.Place) : value;
 
-    /// <summary>One value as a list of it.</summary>
+    /// <summary>Wraps a single value in a list.</summary>
     public static YamlList List(YamlValue value) => value switch
     {
         YamlList list => list,
@@ -44,7 +44,7 @@ internal static class ShortForms
             return value as YamlMap;
         if (!list.Items.All(item => item is YamlText))
             return null;
-        // The last one of a name wins, in the place of the first.
+        // For a repeated name, the last value wins but keeps the position of the first.
         var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
         foreach (var entry in list.Items.Cast<YamlText>().Select(toEntry))
             entries[entry.Key] = entry;
@@ -52,8 +52,7 @@ internal static class ShortForms
     }
 }
 
-/// <summary><c>[[HOST:]PUBLISHED:]TARGET[/PROTOCOL]</c>, taken apart and not looked at; absent parts are empty.
-/// </summary>
+/// <summary><c>[[HOST:]PUBLISHED:]TARGET[/PROTOCOL]</c>, split but not validated; absent parts are empty.</summary>
 internal readonly record struct ShortPort(string HostIp, string Published, string Target, string Protocol)
 {
     public static ShortPort Of(string text)
@@ -72,7 +71,7 @@ internal readonly record struct ShortPort(string HostIp, string Published, strin
     }
 }
 
-/// <summary><c>[SOURCE:]TARGET[:OPTION,…]</c>, taken apart and not looked at; absent parts are empty.</summary>
+/// <summary><c>[SOURCE:]TARGET[:OPTION,…]</c>, split but not validated; absent parts are empty.</summary>
 internal readonly record struct ShortMount(string Source, string Target, string Options)
 {
     public static ShortMount Of(string text)

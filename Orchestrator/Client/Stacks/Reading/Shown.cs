@@ -1,14 +1,14 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Values within messages.</summary>
+/// <summary>Formats values for error messages.</summary>
 internal static class Shown
 {
-    private const int Longest = 80;
+    private const int MaxLength = 80;
 
     public static string Short(string text)
     {
         var line = text.ReplaceLineEndings(" ");
-        return line.Length <= Longest ? line : $"{line[..Longest]}…";
+        return line.Length <= MaxLength ? line : $"{line[..MaxLength]}…";
     }
 
     public static string Kind(YamlValue value) => value switch

@@ -1,12 +1,12 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Reads what the files name, and no more than anybody needs.</summary>
+/// <summary>Reads Compose files and the files they refer to, with limits on their number and size.</summary>
 internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
 {
     public const int Largest = 1_000_000;
     public const int LargestTogether = 64_000_000;
 
-    private const int Most = 500;
+    private const int MaxFiles = 500;
 
     private int _count;
     private long _bytes;
@@ -14,7 +14,7 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
     /// <summary>The variables with which each Compose file was read.</summary>
     public Dictionary<ComposeFile, ProjectVariables> Variables { get; } = [];
 
-    /// <summary>Without a separator at its end.</summary>
+    /// <summary>The absolute path, without a trailing separator.</summary>
     public string FullPath(string path, string folder)
     {
         var full = path == "~" || path.StartsWith("~/", StringComparison.Ordinal)
@@ -23,20 +23,20 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
         return Path.TrimEndingDirectorySeparator(Path.GetFullPath(full, folder));
     }
 
-    /// <param name="folder">where its relative paths start, when it can have some</param>
+    /// <param name="folder">the base of the file's relative paths, if it can have any</param>
     public ComposeFile Describe(string path, string folder = "")
     {
-        var near = Path.GetRelativePath(input.Folder, path);
-        return new ComposeFile(path, near.StartsWith("..", StringComparison.Ordinal) ? path : near, folder);
+        var relative = Path.GetRelativePath(input.Folder, path);
+        return new ComposeFile(path, relative.StartsWith("..", StringComparison.Ordinal) ? path : relative, folder);
     }
 
-    /// <param name="named">where the file is asked for</param>
-    /// <param name="most">bytes that it may have</param>
-    /// <returns>null when there is no such file, or none that can be read, which is said</returns>
+    /// <param name="named">the location that refers to the file</param>
+    /// <param name="most">the maximum size in bytes</param>
+    /// <returns>null if the file is missing, unreadable or too large; an error unless missing and optional</returns>
     public byte[]? Read(string path, ComposePlace named, bool isNeeded = true, int most = Largest)
     {
-        if (++_count > Most)
-            throw problems.Fatal(named, $"too many files to read: the limit is {Most}");
+        if (++_count > MaxFiles)
+            throw problems.Fatal(named, $"too many files to read: the limit is {MaxFiles}");
         try
         {
             var content = input.ReadFile(path);
@@ -56,7 +56,7 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
         return null;
     }
 
-    /// <returns>null as <see cref="Read"/></returns>
+    /// <returns>null as for <see cref="Read"/>, or if the text cannot be decoded</returns>
     public string? ReadText(string path, ComposePlace named, bool isNeeded = true)
     {
         try

@@ -3,14 +3,14 @@ using System.Text;
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>
-/// Puts variables into a text: <c>$NAME</c>, <c>${NAME}</c>, with <c>-</c>, <c>?</c> or <c>+</c> and a text behind the
-/// name for when it is not set (with <c>:</c> also when it is empty) or is; <c>$$</c> is a dollar, and so is
+/// Interpolates <c>$NAME</c>, <c>${NAME}</c>, <c>${NAME-default}</c>, <c>${NAME?error}</c> and <c>${NAME+other}</c>.
+/// With <c>:</c> before the operator, an empty value counts as unset. <c>$$</c> is a literal dollar sign, and so is
 /// a <c>$</c> that no name follows.
 /// </summary>
 internal sealed class VariableText
 {
-    private const int Deepest = 16;
-    private const int Longest = 1_000_000;
+    private const int MaxDepth = 16;
+    private const int MaxLength = 1_000_000;
 
     private readonly string _text;
     private readonly Func<string, string?> _valueOf;
@@ -21,10 +21,10 @@ internal sealed class VariableText
     private VariableText(string text, Func<string, string?> valueOf, Action<string> onUnset, Action? onKept) =>
         (_text, _valueOf, _onUnset, _onKept) = (text, valueOf, onUnset, onKept);
 
-    /// <param name="onUnset">told the name of a variable that becomes nothing</param>
-    /// <param name="onKept">for files of variables, where a dollar is often part of a password: if given, it is kept
-    /// when no variable of that name is known</param>
-    /// <exception cref="FormatException">says what is wrong with the text, or missing</exception>
+    /// <param name="onUnset">called with the name of each unset variable that expands to an empty string</param>
+    /// <param name="onKept">if given, an unknown <c>$NAME</c> is kept and reported through this callback; for env
+    /// files, where a dollar sign is often part of a password</param>
+    /// <exception cref="FormatException">the text is invalid, or a required variable is not set</exception>
     public static string Expand(
         string text, Func<string, string?> valueOf, Action<string> onUnset, Action? onKept = null) =>
         text.Contains('$', StringComparison.Ordinal)
@@ -33,8 +33,8 @@ internal sealed class VariableText
 
     private string Read(bool isUsed, int depth)
     {
-        if (depth > Deepest)
-            throw new FormatException($"more than {Deepest} variables are nested in each other");
+        if (depth > MaxDepth)
+            throw new FormatException($"more than {MaxDepth} variables are nested in each other");
         var result = new StringBuilder();
         while (_at < _text.Length && (depth == 0 || _text[_at] != '}'))
         {
@@ -44,8 +44,8 @@ internal sealed class VariableText
             _at = end;
             if (_at < _text.Length && _text[_at] == '$')
                 result.Append(ReadVariable(isUsed, depth));
-            if (result.Length > Longest)
-                throw new FormatException($"after interpolation, the value is longer than {Longest} characters");
+            if (result.Length > MaxLength)
+                throw new FormatException($"after interpolation, the value is longer than {MaxLength} characters");
         }
         return result.ToString();
     }

@@ -4,19 +4,19 @@ using YamlDotNet.Core.Events;
 
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Makes values of a text, with anchors and merge keys in their places.</summary>
+/// <summary>Parses YAML into values, resolving anchors and merge keys.</summary>
 internal sealed partial class YamlReader
 {
-    /// <summary>Bytes that a file may stand for: a few anchors of anchors would fill any memory.</summary>
+    /// <summary>The maximum expanded size in bytes. Nested aliases could otherwise exhaust memory.</summary>
     public const long Heaviest = 8_000_000;
 
-    private const int Deepest = 64;
+    private const int MaxDepth = 64;
     private const string MergeKey = "<<";
 
-    /// <summary>It looks like a space, and YAML takes it for a letter.</summary>
+    /// <summary>A non-breaking space, which YAML does not treat as whitespace.</summary>
     private const char HardSpace = '\u00a0';
 
-    private const string OfHardSpace =
+    private const string HardSpaceError =
         "this line contains a non-breaking space, perhaps copied from a web page: replace it with a regular space";
 
     private readonly string _text;
@@ -32,7 +32,7 @@ internal sealed partial class YamlReader
     private YamlReader(string text, ComposeFile file, ProblemList problems) =>
         (_text, _parser, _file, _problems) = (text, new Parser(new StringReader(text)), file, problems);
 
-    /// <exception cref="ComposeException">it is no YAML, or too much</exception>
+    /// <exception cref="ComposeException">the text is invalid or too large</exception>
     public static YamlValue Read(string text, ComposeFile file, ProblemList problems) => Parse(
         new YamlReader(text.Replace("\n\uFEFF", "\n", StringComparison.Ordinal), file, problems),
         reader => reader.ReadDocument());
@@ -78,7 +78,7 @@ internal sealed partial class YamlReader
         }
         catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {
-            // So the parser answers signs that it knows and did not expect.
+            // The parser throws these for indicator characters in an unexpected position.
             throw reader.NoYaml(reader._last, "unexpected character");
         }
     }
@@ -96,7 +96,7 @@ internal sealed partial class YamlReader
         Take();
         var next = Take();
         return next is StreamEnd ? value
-            : throw Refuse(next, "a second YAML document starts here: move it to a separate file");
+            : throw ErrorAt(next, "a second YAML document starts here: move it to a separate file");
     }
 
     private List<YamlValue> ReadDocuments()
@@ -136,11 +136,11 @@ internal sealed partial class YamlReader
     [GeneratedRegex("""^(?:[^#"']*[:-] )? *\{\{""")]
     private static partial Regex UnquotedTemplate();
 
-    /// <summary>What the eye takes for plain spaces, in the line that the parser names or the one before.</summary>
+    /// <summary>Detects tabs and non-breaking spaces in the line of the error or the previous one.</summary>
     private ComposeException? Unseen(YamlException error)
     {
         var lines = _text.ReplaceLineEndings("\n").Split('\n');
-        // Of a tab it names the line where the map around it begins.
+        // For a tab, the parser reports the line where the enclosing map begins.
         var isTab = error.Message.Contains("tab as indentation", StringComparison.Ordinal);
         var last = isTab ? lines.Length : Math.Min(error.Start.Line, lines.Length);
         for (var line = Math.Max(1, error.Start.Line - 1); line <= last; line++)
@@ -151,7 +151,7 @@ internal sealed partial class YamlReader
             if (indentation.Contains('\t', StringComparison.Ordinal))
                 return _problems.Fatal(place, "this line is indented with a tab: YAML allows only spaces");
             if (!isTab && (indentation.Contains(HardSpace, StringComparison.Ordinal) || IsAfterColon(text)))
-                return _problems.Fatal(place, OfHardSpace);
+                return _problems.Fatal(place, HardSpaceError);
         }
         return null;
     }
@@ -168,22 +168,22 @@ internal sealed partial class YamlReader
     private YamlValue ReadValue(int depth)
     {
         var next = Take();
-        if (depth > Deepest)
-            throw Refuse(next, $"this value is nested more than {Deepest} levels deep");
+        if (depth > MaxDepth)
+            throw ErrorAt(next, $"this value is nested more than {MaxDepth} levels deep");
         if (next is AnchorAlias { Value.Value: var alias })
             return Count(next, _anchors.GetValueOrDefault(alias)
-                ?? throw Refuse(next, $"alias *{alias} is used before anchor &{alias} is fully defined"));
+                ?? throw ErrorAt(next, $"alias *{alias} is used before anchor &{alias} is fully defined"));
         var place = PlaceOf(next.Start);
         var value = next switch
         {
             Scalar text when text.Value.Contains('\0', StringComparison.Ordinal) =>
-                throw Refuse(next, "the value contains a NUL byte"),
+                throw ErrorAt(next, "the value contains a NUL byte"),
             Scalar { Style: ScalarStyle.Plain, Value: var words } when words.StartsWith(HardSpace)
-                || IsAfterColon(words) => throw Refuse(next, OfHardSpace),
+                || IsAfterColon(words) => throw ErrorAt(next, HardSpaceError),
             Scalar text => Count(next, ReadText(text, place)),
             SequenceStart => ReadList(place, depth),
             MappingStart => ReadMap(place, depth),
-            _ => throw Refuse(next, "invalid YAML: a value is missing here"),
+            _ => throw ErrorAt(next, "invalid YAML: a value is missing here"),
         };
         var node = (NodeEvent)next;
         value = Marked(value, node);
@@ -208,14 +208,14 @@ internal sealed partial class YamlReader
     {
         _weight += value.Weight;
         return _weight <= Heaviest ? value
-            : throw Refuse(at, $"with all aliases expanded, the file is larger than {Heaviest / 1_000_000} MB");
+            : throw ErrorAt(at, $"with all aliases expanded, the file is larger than {Heaviest / 1_000_000} MB");
     }
 
     private YamlValue Marked(YamlValue value, NodeEvent node) => node.Tag.IsEmpty ? value : node.Tag.Value switch
     {
         "!reset" => YamlText.Null(value.Place) with { Mark = YamlMark.Reset },
         "!override" => value with { Mark = YamlMark.Override },
-        ['!', _, ..] other => throw Refuse(node, $"unknown tag {other}: only !reset and !override are supported"),
+        ['!', _, ..] other => throw ErrorAt(node, $"unknown tag {other}: only !reset and !override are supported"),
         _ => value,
     };
 
@@ -263,7 +263,7 @@ internal sealed partial class YamlReader
     private bool Ends<TEnd>()
         where TEnd : ParsingEvent => _parser.TryConsume<TEnd>(out _);
 
-    private ComposeException Refuse(ParsingEvent at, string text) => _problems.Fatal(PlaceOf(at.Start), text);
+    private ComposeException ErrorAt(ParsingEvent at, string text) => _problems.Fatal(PlaceOf(at.Start), text);
 
     private ComposePlace PlaceOf(Mark mark) => new(_file, _linesBefore + (int)Math.Max(1, mark.Line));
 }

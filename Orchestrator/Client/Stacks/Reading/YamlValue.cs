@@ -1,25 +1,25 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>What a value does to the one of an earlier file.</summary>
+/// <summary>How a value is merged with that of an earlier file.</summary>
 internal enum YamlMark
 {
     None,
 
-    /// <summary><c>!reset</c>: the earlier one goes.</summary>
+    /// <summary><c>!reset</c> removes the earlier value.</summary>
     Reset,
 
-    /// <summary><c>!override</c>: it stands in place of the earlier one.</summary>
+    /// <summary><c>!override</c> replaces the earlier value.</summary>
     Override,
 }
 
-/// <summary>A value of a file, which knows its line. Texts stay as they were written, numbers too.</summary>
+/// <summary>A YAML value with its location. Scalars, including numbers, keep their source text.</summary>
 internal abstract record YamlValue(ComposePlace Place)
 {
     protected const long OwnWeight = 16;
 
     public YamlMark Mark { get; init; }
 
-    /// <summary>Bytes that it stands for, each use of an anchor counted.</summary>
+    /// <summary>The approximate size in bytes, with all aliases expanded.</summary>
     public abstract long Weight { get; }
 
     public virtual bool IsNull => false;
@@ -38,7 +38,7 @@ internal sealed record YamlList(ImmutableArray<YamlValue> Items, ComposePlace Pl
 {
     public override long Weight { get; } = OwnWeight + Items.Sum(item => item.Weight);
 
-    /// <summary>About the merge that has made this list; reported when the list is used.</summary>
+    /// <summary>A warning from the merge that produced this list; reported when the list is used.</summary>
     public string? Warning { get; init; }
 }
 
@@ -47,7 +47,7 @@ internal sealed record YamlMap(ImmutableArray<YamlEntry> Entries, ComposePlace P
     public override long Weight { get; } =
         OwnWeight + Entries.Sum(entry => OwnWeight + entry.Key.Length + entry.Value.Weight);
 
-    /// <summary>null when there is none, or an empty one.</summary>
+    /// <summary>null if the key is absent or its value is null.</summary>
     public YamlValue? Find(string key) =>
         Entries.FirstOrDefault(entry => entry.Key == key)?.Value is { IsNull: false } value ? value : null;
 

@@ -4,18 +4,18 @@ using System.Text;
 
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Values as a file again, which reads the same.</summary>
-/// <param name="dollarsAreText">they are doubled, so that none begins a variable</param>
+/// <summary>Writes YAML that parses back to the same values.</summary>
+/// <param name="dollarsAreText">escape <c>$</c> as <c>$$</c>, so that it does not start a variable</param>
 internal sealed class YamlWriter(bool dollarsAreText)
 {
     private const string Indent = "  ";
 
-    /// <summary>Of words that need no quotes wherever they stand. A colon is one of them but at the end.</summary>
+    /// <summary>The characters allowed in an unquoted scalar. A trailing colon still needs quotes.</summary>
     private static readonly SearchValues<char> Plain =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./@+-:=$");
 
-    /// <summary>What other readers take for something else than a text.</summary>
-    private static readonly string[] Words = ["true", "false", "yes", "no", "on", "off", "y", "n", "null"];
+    /// <summary>Words that other YAML parsers read as a Boolean or null.</summary>
+    private static readonly string[] Keywords = ["true", "false", "yes", "no", "on", "off", "y", "n", "null"];
 
     public static string Write(YamlMap file, bool dollarsAreText)
     {
@@ -56,23 +56,23 @@ internal sealed class YamlWriter(bool dollarsAreText)
             && text[0] is not ('-' or '@' or ':' or '=');
         var isOther = isText && text.Length > 0
             && (!(char.IsAsciiLetter(text[0]) || text[0] is '/' or '_' or '$')
-                || Words.Contains(text, StringComparer.OrdinalIgnoreCase));
+                || Keywords.Contains(text, StringComparer.OrdinalIgnoreCase));
         if (isPlain && !isOther)
             return text;
-        // A number below zero, as it was written.
+        // A negative number stays unquoted.
         if (!isText && text is ['-', _, ..] && text.AsSpan(1).IndexOfAnyExcept(Plain) < 0)
             return text;
         var quoted = new StringBuilder("\"");
-        foreach (var sign in text)
-            quoted.Append(sign switch
+        foreach (var ch in text)
+            quoted.Append(ch switch
             {
                 '"' => "\\\"",
                 '\\' => "\\\\",
                 '\n' => "\\n",
                 '\t' => "\\t",
-                _ when char.IsControl(sign) || sign is '\u2028' or '\u2029' or '\ufeff' =>
-                    string.Create(CultureInfo.InvariantCulture, $"\\u{(int)sign:X4}"),
-                _ => sign.ToString(),
+                _ when char.IsControl(ch) || ch is '\u2028' or '\u2029' or '\ufeff' =>
+                    string.Create(CultureInfo.InvariantCulture, $"\\u{(int)ch:X4}"),
+                _ => ch.ToString(),
             });
         return quoted.Append('"').ToString();
     }

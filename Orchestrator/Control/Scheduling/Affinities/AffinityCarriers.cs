@@ -6,8 +6,8 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling.Affinities;
 
 /// <summary>
-/// Where a spec says what it wants beside Swarm mode's own fields: our labels, and classic Swarm's labels and
-/// environment entries. Labels hold JSON arrays of texts.
+/// Reads placement expressions from swarmnet's labels and from classic Swarm's labels and environment entries.
+/// The labels hold JSON arrays of strings.
 /// </summary>
 public static class AffinityCarriers
 {
@@ -18,18 +18,16 @@ public static class AffinityCarriers
     private const string AffinityEntry = "affinity:";
     private const string ConstraintEntry = "constraint:";
 
-    private static readonly ConditionalWeakTable<ServiceSpec, ParsedAffinities> Known = [];
+    private static readonly ConditionalWeakTable<ServiceSpec, ParsedAffinities> Cache = [];
 
-    /// <summary>
-    /// The labels that carry expressions, of those that the spec has, and are no JSON array of texts.
-    /// </summary>
+    /// <summary>The spec's expression labels whose values are not JSON arrays of strings.</summary>
     public static IEnumerable<string> Malformed(ServiceSpec spec) =>
         from name in new[] { ServiceOptions.Affinities.Label, ClassicAffinities, ClassicConstraints, ClassicWhitelists }
         from labels in new[] { spec.Labels, spec.Template.Container.Labels }
         where labels.TryGetValue(name, out var text) && OptionTypes.JsonList.Parse(text).Expected is not null
         select name;
 
-    /// <summary>As they were written, in the order of the carriers; what is no list counts as one expression.</summary>
+    /// <summary>The raw expressions in source order. A value that is not a list counts as one expression.</summary>
     public static ImmutableArray<string> AffinitiesOf(ServiceSpec spec) =>
         [
             .. OfLabels(spec, ServiceOptions.Affinities.Label), .. OfLabels(spec, ClassicAffinities),
@@ -47,7 +45,7 @@ public static class AffinityCarriers
             : [];
 
     /// <summary>
-    /// <c>node==a|b</c>: the exact names of the only nodes that are allowed, whatever the key and the operator say.
+    /// Converts a whitelist, <c>node==a|b</c>, to a constraint on exact node names. Key and operator are ignored.
     /// </summary>
     private static string OfWhitelist(string text)
     {
@@ -57,7 +55,7 @@ public static class AffinityCarriers
         var soft = names.StartsWith('~') ? "~" : "";
         names = names[soft.Length..];
         return names.Length == 0
-            ? text // no whitelist: refused as what it says
+            ? text // not a valid whitelist: rejected later with its original text
             : $"node=={soft}/^({string.Join('|', names.Split('|').Select(Regex.Escape))})$/";
     }
 
@@ -70,7 +68,7 @@ public static class AffinityCarriers
 
     internal static ParsedAffinities Parsed(ServiceSpec spec) =>
         HasAffinities(spec)
-            ? Known.GetValue(spec, ParsedAffinities.Of)
+            ? Cache.GetValue(spec, ParsedAffinities.Of)
             : ParsedAffinities.None;
 
     private static bool HasLabel(ServiceSpec spec, string name) =>
@@ -96,8 +94,8 @@ public static class AffinityCarriers
         select entry[prefix.Length..];
 }
 
-/// <summary>The affinities of a spec, taken apart once for as long as it lives.</summary>
-/// <param name="HasUnreadable">one of them does not parse: no node meets it</param>
+/// <summary>A spec's parsed affinities, cached for the lifetime of the spec.</summary>
+/// <param name="HasUnreadable">an affinity does not parse, so no node satisfies it</param>
 internal sealed record ParsedAffinities(ImmutableArray<Affinity> All, bool HasUnreadable)
 {
     public static ParsedAffinities None { get; } = new([], false);

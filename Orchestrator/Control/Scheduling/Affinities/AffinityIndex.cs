@@ -4,11 +4,11 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>Finds where something is that affinities name, in the state and in what a run has placed so far.</summary>
+/// <summary>Finds the nodes that match affinities, from the state and this run's placements.</summary>
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
 {
-    private readonly Dictionary<string, ILookup<string, int>> _places = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ILookup<string, int>> _domains = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ImmutableArray<ServiceId>> _services = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int[]> _byImage = new(StringComparer.Ordinal);
     private readonly Dictionary<(ServiceId, ulong), ImmutableArray<string>> _imageNames = [];
@@ -24,7 +24,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             [.. parsed.All.Select(affinity => TermOf(affinity, request))], this, parsed.HasUnreadable);
     }
 
-    /// <summary>Services that a group wants to be near to, and not merely wishes.</summary>
+    /// <summary>The services that the group has a hard, positive affinity to.</summary>
     public IEnumerable<ServiceId> NeededBy(SchedulingRequest request) => AffinityCarriers.Parsed(request.Spec).All
         .Where(affinity => affinity is { IsSoft: false, IsNegative: false })
         .SelectMany(affinity => affinity.Key switch
@@ -35,17 +35,17 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             _ => ServicesOf(affinity, request),
         });
 
-    /// <summary>The nodes with that value.</summary>
+    /// <summary>The nodes in one topology domain.</summary>
     public IEnumerable<int> NodesIn(NodeAttribute topology, string place)
     {
-        if (!_places.TryGetValue(topology.Key, out var nodes))
-            _places.Add(topology.Key, nodes = table.All.ToArray()
+        if (!_domains.TryGetValue(topology.Key, out var nodes))
+            _domains.Add(topology.Key, nodes = table.All.ToArray()
                 .Where(candidate => topology.ValueOf(candidate.Node) is not null)
                 .ToLookup(candidate => topology.ValueOf(candidate.Node)!, candidate => candidate.Index));
         return nodes[place];
     }
 
-    /// <summary>The nodes that do not have it at all.</summary>
+    /// <summary>The nodes that lack the topology key.</summary>
     public IEnumerable<int> NodesWithout(NodeAttribute topology) => table.All.ToArray()
         .Where(candidate => topology.ValueOf(candidate.Node) is null).Select(candidate => candidate.Index);
 
@@ -82,7 +82,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             _ => false,
         };
 
-    /// <param name="lostToo">also where its tasks are given up, and replaced elsewhere, but may run still</param>
+    /// <param name="lostToo">includes lost nodes, where replaced tasks may still be running</param>
     private IEnumerable<int> NodesOf(ServiceId service, bool lostToo) => state.PlacedOf(service)
         .Select(held => table.Find(held.Key)).OfType<Candidate>()
         .Where(candidate => lostToo || candidate.Node.IsReady || IsWanted(service, candidate))
@@ -101,15 +101,15 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         if (!_byImage.TryGetValue(affinity.Text, out var nodes))
             _byImage.Add(affinity.Text, nodes = [.. table.All.ToArray()
                 .Where(candidate => affinity.Names(candidate.Node.Description.Images.AsSpan())
-                    || state.TasksOn(candidate.Node.Id).Values.Any(task => IsOfImage(affinity, task)))
+                    || state.TasksOn(candidate.Node.Id).Values.Any(task => UsesImage(affinity, task)))
                 .Select(candidate => candidate.Index)]);
         return nodes;
     }
 
     /// <summary>
-    /// The task has brought the image to its node, or will. An engine does not list the tag of one that is pinned.
+    /// The task's node has the image or will pull it. Engines do not list the tag of an image pinned by digest.
     /// </summary>
-    private bool IsOfImage(Affinity affinity, ServiceTask task)
+    private bool UsesImage(Affinity affinity, ServiceTask task)
     {
         if (!task.Status.State.HoldsResources())
             return false;
@@ -120,7 +120,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return affinity.Names(names.AsSpan());
     }
 
-    /// <summary>Services that the affinity names, the group's own one too when it names itself.</summary>
+    /// <summary>The services that match the affinity, possibly including the group's own.</summary>
     private ImmutableArray<ServiceId> ServicesOf(Affinity affinity, SchedulingRequest request)
     {
         var key = affinity.NamesSelf ? $"{affinity.Text}\n{request.Service.Value}" : affinity.Text;
@@ -133,7 +133,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     {
         if (affinity is { Key: AffinityKey.Service, PlainValue: { } name })
         {
-            var named = affinity.NamesSelf ? state.Service(request.Service) : state.ServiceMeant(name);
+            var named = affinity.NamesSelf ? state.Service(request.Service) : state.ResolveService(name);
             return named is not null && Names(affinity, named.Id, named.Spec, request) ? [named.Id] : [];
         }
         var all = affinity is { Key: AffinityKey.Label or AffinityKey.Stack, PlainValue: { } value }

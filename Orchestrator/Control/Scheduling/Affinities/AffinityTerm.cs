@@ -3,23 +3,23 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling.Affinities;
 
 /// <summary>
-/// One affinity of a group with the places where something matches it, kept up to date while the group is placed.
+/// One affinity of a group, with the nodes and topology domains that match it. Updated while the group is placed.
 /// </summary>
 /// <param name="matchesOwn">the group's own tasks match it</param>
 internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, CandidateTable table)
 {
     private readonly HashSet<int> _nodes = [];
-    private readonly HashSet<string> _places = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _domains = new(StringComparer.Ordinal);
 
     public Affinity Affinity => affinity;
 
     /// <summary>
-    /// Nothing matches yet, and the group itself will: its first task goes to any place, or nothing could ever begin.
+    /// Nothing matches yet, but the group's own tasks will. Its first task may go to any domain, or none could start.
     /// </summary>
     private bool IsOpen => matchesOwn && !affinity.IsNegative
-        && (affinity.Topology is null ? _nodes.Count : _places.Count) == 0;
+        && (affinity.Topology is null ? _nodes.Count : _domains.Count) == 0;
 
-    /// <summary>Only nodes where something matches will do.</summary>
+    /// <summary>Only nodes with a match are eligible.</summary>
     public bool IsBound => !affinity.IsNegative && !affinity.IsSoft && !IsOpen;
 
     public bool IsMetWhereNothingMatches => affinity.IsNegative || IsOpen;
@@ -27,28 +27,26 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
     public bool MatchesOwn => matchesOwn;
 
     public bool IsMet(Candidate candidate) =>
-        IsOpen ? IsInAPlace(candidate) : Matches(candidate) != affinity.IsNegative;
+        IsOpen ? HasDomain(candidate) : Matches(candidate) != affinity.IsNegative;
 
-    /// <returns>whether the place is a new one</returns>
+    /// <returns>whether the node's domain had no match before</returns>
     public bool Add(Candidate candidate)
     {
         var isNew = _nodes.Add(candidate.Index);
         if (affinity.Topology is not { } topology)
             return isNew;
-        return topology.ValueOf(candidate.Node) is { } place && _places.Add(place);
+        return topology.ValueOf(candidate.Node) is { } place && _domains.Add(place);
     }
 
-    /// <summary>
-    /// The nodes of all places where something matches; while that may be any place, those that are in none.
-    /// </summary>
+    /// <summary>The nodes of all matching domains or, while any domain is allowed, the nodes without one.</summary>
     public IEnumerable<int> NodesApart(AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)
             return _nodes;
-        return IsOpen ? index.NodesWithout(topology) : _places.SelectMany(place => index.NodesIn(topology, place));
+        return IsOpen ? index.NodesWithout(topology) : _domains.SelectMany(place => index.NodesIn(topology, place));
     }
 
-    /// <summary>The nodes of the place that the node is in.</summary>
+    /// <summary>The nodes in the same domain as this node.</summary>
     public IEnumerable<int> NodesAround(Candidate candidate, AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)
@@ -62,13 +60,13 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
             Add(table[node]);
     }
 
-    private bool IsInAPlace(Candidate candidate) => affinity.Topology?.ValueOf(candidate.Node) is not null
+    private bool HasDomain(Candidate candidate) => affinity.Topology?.ValueOf(candidate.Node) is not null
         || affinity.Topology is null;
 
     private bool Matches(Candidate candidate)
     {
         if (affinity.Topology is not { } topology)
             return _nodes.Contains(candidate.Index);
-        return topology.ValueOf(candidate.Node) is { } place && _places.Contains(place);
+        return topology.ValueOf(candidate.Node) is { } place && _domains.Contains(place);
     }
 }

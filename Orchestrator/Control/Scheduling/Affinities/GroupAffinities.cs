@@ -2,30 +2,30 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>What a group wants to be near to, and what it wants to be away from.</summary>
+/// <summary>The affinities and anti-affinities of a group of tasks.</summary>
 internal sealed class GroupAffinities
 {
-    private static readonly List<int> Nobody = [];
+    private static readonly List<int> NoNodes = [];
 
     private readonly ImmutableArray<AffinityTerm> _terms;
     private readonly AffinityIndex? _index;
     private readonly bool _isImpossible;
 
-    /// <param name="isImpossible">one of them is no expression: no node meets it</param>
+    /// <param name="isImpossible">an affinity does not parse, so no node satisfies it</param>
     public GroupAffinities(ImmutableArray<AffinityTerm> terms, AffinityIndex index, bool isImpossible)
     {
         (_terms, _index, _isImpossible) = (terms, index, isImpossible);
-        UnmetWishesOfUnknown = CountUnmetOfUnknown();
+        DefaultUnmetSoftCount = CountUnmetOfUnknown();
     }
 
     private GroupAffinities() => _terms = [];
 
     public static GroupAffinities None { get; } = new();
 
-    /// <summary>Wishes that a node does not meet where nothing matches any of them.</summary>
-    public int UnmetWishesOfUnknown { get; private set; }
+    /// <summary>The number of soft affinities that a node without any match violates.</summary>
+    public int DefaultUnmetSoftCount { get; private set; }
 
-    /// <summary>Only nodes that are set apart will do.</summary>
+    /// <summary>Only nodes in <c>NodesApart</c> are eligible.</summary>
     public bool AreBound
     {
         get
@@ -37,12 +37,12 @@ internal sealed class GroupAffinities
         }
     }
 
-    /// <summary>Nodes that stand otherwise than those where nothing matches.</summary>
+    /// <summary>The nodes that rank differently from a node without any match.</summary>
     public IEnumerable<int> NodesApart() => _terms.Where(SetsApart).SelectMany(term => term.NodesApart(_index!));
 
     public bool AreMet(Candidate candidate) => !_isImpossible && FirstUnmet(candidate) is null;
 
-    /// <summary>The first that is no wish and that the node does not meet; null when there is none.</summary>
+    /// <summary>The first hard affinity that the node violates, or null.</summary>
     public Affinity? FirstUnmet(Candidate candidate)
     {
         foreach (var term in _terms)
@@ -59,17 +59,17 @@ internal sealed class GroupAffinities
         return unmet;
     }
 
-    /// <summary>One of the group's own tasks goes there.</summary>
-    /// <returns>nodes that stand otherwise now, beside this one</returns>
+    /// <summary>Records the placement of one of the group's tasks.</summary>
+    /// <returns>the other nodes whose rank has changed</returns>
     public List<int> Place(Candidate candidate)
     {
         if (_terms.IsEmpty)
-            return Nobody;
+            return NoNodes;
         var changed = new List<int>();
         foreach (var term in _terms)
             if (term.MatchesOwn && term.Add(candidate) && SetsApart(term))
                 changed.AddRange(term.NodesAround(candidate, _index!));
-        UnmetWishesOfUnknown = CountUnmetOfUnknown();
+        DefaultUnmetSoftCount = CountUnmetOfUnknown();
         return changed;
     }
 

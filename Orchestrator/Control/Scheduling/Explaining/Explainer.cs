@@ -6,8 +6,8 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Scheduling.Explaining;
 
 /// <summary>
-/// Says what the scheduler would do with a task, and why, by the very filters and ranks that it decides with. It looks
-/// at every node. Pure; for one thread.
+/// Explains where the scheduler would place a task, using the scheduler's own filters and ranks. Evaluates every node.
+/// Pure; not thread-safe.
 /// </summary>
 public sealed class Explainer
 {
@@ -15,7 +15,7 @@ public sealed class Explainer
     private readonly CandidateTable _table;
     private readonly SchedulingRun _run;
 
-    /// <param name="now">failures of tasks are counted back from here</param>
+    /// <param name="now">the end of the window for recent task failures</param>
     public Explainer(StateSnapshot state, DateTimeOffset now, UsageSnapshot? usage = null)
     {
         state = state.Unscoped; // all namespaces compete for the nodes
@@ -24,8 +24,8 @@ public sealed class Explainer
         _run = new SchedulingRun(state, networks, new NodePools(_table), now, seed: 0);
     }
 
-    /// <summary>Of the next task of this revision.</summary>
-    /// <param name="task">whose volumes count; by default the revision's first waiting task</param>
+    /// <summary>Explains the placement of this revision's next task.</summary>
+    /// <param name="task">the task whose volumes count; by default the revision's first pending task</param>
     public Explanation Explain(ServiceRevision revision, ServiceTask? task = null)
     {
         var group = StandingOf(revision, task);
@@ -50,9 +50,9 @@ public sealed class Explainer
             Nodes = _table.Count,
             Fitting = ordered.Count,
             Alike = AlikeOf(group, ordered),
-            Best = [.. ordered.Take(Explanation.MostFitting)
+            Best = [.. ordered.Take(Explanation.MaxFitting)
                 .Select(node => new FittingNode(node.Candidate.Node, node.ScoreIn(group)))],
-            Refusals = [.. RefusalReason.MostFirst(counts)
+            Refusals = [.. RefusalReason.ByCount(counts)
                 .Select(count => RefusalsOf(group, count.Key, refusing[count.Key]))],
             Reason = ordered.Count > 0 ? ""
                 : group.Data.Required.IsEmpty ? RefusalReason.Of(group, counts).Text
@@ -70,9 +70,7 @@ public sealed class Explainer
         return new FittingNode(node, new FittingCandidate(candidate, group.RankOf(candidate), []).ScoreIn(group));
     }
 
-    /// <summary>
-    /// Whether the task's own node would take it again, were it not there yet; null where it has none.
-    /// </summary>
+    /// <summary>Whether the task's node would accept it as a new task; null if it has no node.</summary>
     public static NodeVerdict? VerdictOf(
         StateSnapshot state, ServiceTask task, DateTimeOffset now, UsageSnapshot? usage = null)
     {
@@ -106,7 +104,7 @@ public sealed class Explainer
 
     private static FilterRefusals RefusalsOf(SpecialNodes group, NodeFilter filter, List<Candidate> nodes) => new(
         filter.Name, nodes.Count, filter.Explain(group, nodes.Count), RefusalReason.InWords(filter.Wakes),
-        [.. nodes.Take(Explanation.MostRefusals).Select(node => RefusalOf(group, filter, node))]);
+        [.. nodes.Take(Explanation.MaxRefusals).Select(node => RefusalOf(group, filter, node))]);
 
     private static RefusingNode RefusalOf(SpecialNodes group, NodeFilter filter, Candidate candidate)
     {

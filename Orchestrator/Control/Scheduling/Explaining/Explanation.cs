@@ -3,15 +3,15 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// <summary>What the scheduler would do with the next task of a service, and why.</summary>
 public sealed record Explanation
 {
-    /// <summary>Of <see cref="Best"/>; the others are counted.</summary>
-    public const int MostFitting = 500;
+    /// <summary>Limits <see cref="Best"/>; further nodes are only counted.</summary>
+    public const int MaxFitting = 500;
 
-    /// <summary>Of <see cref="FilterRefusals.Shown"/>; the others are counted.</summary>
-    public const int MostRefusals = 100;
+    /// <summary>Limits <see cref="FilterRefusals.Shown"/>; further nodes are only counted.</summary>
+    public const int MaxRefusals = 100;
 
     public required SchedulingStrategy Strategy { get; init; }
 
-    /// <summary>What the tasks are spread over before nodes, outermost first, as <c>node.labels.zone</c>.</summary>
+    /// <summary>The spread preferences, outermost first, such as <c>node.labels.zone</c>.</summary>
     public required ImmutableArray<string> SpreadOver { get; init; }
 
     /// <summary>The usual usage of one task; null without samples, and for strategies that do not rank by it.</summary>
@@ -19,21 +19,21 @@ public sealed record Explanation
 
     public required int Nodes { get; init; }
 
-    /// <summary>How many nodes would take it.</summary>
+    /// <summary>The number of eligible nodes.</summary>
     public required int Fitting { get; init; }
 
     /// <summary>
-    /// So many of the first are as likely as each other: 1, but with the strategy random all that meet as many wishes.
+    /// The number of equally likely top nodes: 1, or with the random strategy all that tie on soft constraints.
     /// </summary>
     public required int Alike { get; init; }
 
-    /// <summary>Best first: each is where the task would go if those before it were not there.</summary>
+    /// <summary>The eligible nodes, best first.</summary>
     public required ImmutableArray<FittingNode> Best { get; init; }
 
-    /// <summary>The filter that refuses most nodes comes first.</summary>
+    /// <summary>Sorted by the number of rejected nodes, descending.</summary>
     public required ImmutableArray<FilterRefusals> Refusals { get; init; }
 
-    /// <summary>As the status of a task tells it that waits; empty when a node fits.</summary>
+    /// <summary>The status message of a pending task; empty if a node fits.</summary>
     public required string Reason { get; init; }
 }
 
@@ -42,20 +42,20 @@ public abstract record NodeVerdict(Node Node);
 
 public sealed record FittingNode(Node Node, NodeScore Score) : NodeVerdict(Node);
 
-/// <param name="Filter">the first that refused</param>
-/// <param name="Detail">what was asked for, and what the node has</param>
-/// <param name="Remedy">what would make it fit</param>
+/// <param name="Filter">the first filter that rejected the node</param>
+/// <param name="Detail">the requirement and the node's actual value</param>
+/// <param name="Remedy">how to make the node eligible</param>
 public sealed record RefusingNode(Node Node, string Filter, string Detail, string Remedy) : NodeVerdict(Node);
 
-/// <param name="Summary">as in the reason of a task that waits</param>
-/// <param name="Wakes">after what it is worth asking again, in words</param>
+/// <param name="Summary">the text used in a pending task's status</param>
+/// <param name="Wakes">describes the events that trigger a retry</param>
 public sealed record FilterRefusals(
     string Filter, int Nodes, string Summary, string Wakes, ImmutableArray<RefusingNode> Shown);
 
-/// <summary>What nodes that fit are compared by, what weighs most first; less is better, but see each.</summary>
+/// <summary>The ranking criteria for eligible nodes, most significant first. Lower is better unless noted.</summary>
 public sealed record NodeScore
 {
-    /// <summary>Of the service there lately; 0 as long as they are too few to weigh.</summary>
+    /// <summary>The service's recent failures on the node; 0 below the threshold.</summary>
     public required int Failures { get; init; }
 
     public required int UnmetWishes { get; init; }
@@ -63,26 +63,26 @@ public sealed record NodeScore
     /// <summary>Tasks of the service in the node's branch, for each of <see cref="Explanation.SpreadOver"/>.</summary>
     public required ImmutableArray<int> TasksInBranches { get; init; }
 
-    /// <summary>Tasks of the service there; 0 where the strategy does not count them.</summary>
+    /// <summary>The service's tasks on the node; 0 if the strategy ignores them.</summary>
     public required int TasksOfService { get; init; }
 
     /// <summary>
-    /// Percent of CPU and memory that would be reserved, added up, of what the task asks for only; more is better with
-    /// binpack.
+    /// The sum of the CPU and memory percentages reserved after placement, counting only resources that the task
+    /// requests. Higher is better with binpack.
     /// </summary>
     public required double ReservedPercent { get; init; }
 
     /// <summary>Only for the usage strategy, where it takes the place of <see cref="ReservedPercent"/>.</summary>
     public LoadScore? Load { get; init; }
 
-    /// <summary>All tasks there; more is better with binpack.</summary>
+    /// <summary>All tasks on the node. Higher is better with binpack.</summary>
     public required int Tasks { get; init; }
 }
 
 /// <summary>The score by which the usage strategy ranks a node, and its inputs.</summary>
 public sealed record LoadScore
 {
-    /// <summary>With the task, the weights, and the penalty for <see cref="Replicas"/>.</summary>
+    /// <summary>Includes the task, the weights, and the penalty for <see cref="Replicas"/>.</summary>
     public required double Percent { get; init; }
 
     /// <summary>Predicted without the task, as are memory and network.</summary>

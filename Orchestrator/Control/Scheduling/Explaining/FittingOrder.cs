@@ -2,7 +2,7 @@ using Orchestrator.Control.Scheduling.Loads;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <param name="TasksInBranches">of the group's service, for each level of its placement preferences</param>
+/// <param name="TasksInBranches">the service's task count at each level of its placement preferences</param>
 internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, ImmutableArray<int> TasksInBranches)
 {
     public NodeScore ScoreIn(SpecialNodes group) => new()
@@ -28,7 +28,7 @@ internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, Imm
     };
 }
 
-/// <summary>Nodes that fit a group in the order in which they would be taken if those before were not there.</summary>
+/// <summary>Sorts a group's eligible nodes in the scheduler's order of preference.</summary>
 internal static class FittingOrder
 {
     public static List<FittingCandidate> Of(SpecialNodes group, IEnumerable<Candidate> fitting)
@@ -39,7 +39,7 @@ internal static class FittingOrder
             : InBranch(group, [.. nodes], group.Known, 0);
     }
 
-    /// <param name="known">those of the branch where the group may have tasks, also such that do not fit</param>
+    /// <param name="known">the branch's nodes that may have tasks of the group, including ineligible ones</param>
     private static List<FittingCandidate> InBranch(
         SpecialNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> known, int level)
     {
@@ -53,10 +53,10 @@ internal static class FittingOrder
         var branches = new PriorityQueue<(Queue<FittingCandidate> Nodes, int Tasks), BranchRank>();
         foreach (var below in nodes.GroupBy(node => ValueOf(node.Candidate), StringComparer.Ordinal))
         {
-            Candidate[] there = [.. tasksIn[below.Key]];
-            var tasks = there.Sum(group.TasksOn);
+            Candidate[] branchNodes = [.. tasksIn[below.Key]];
+            var tasks = branchNodes.Sum(group.TasksOn);
             var counted = below.Select(node => node with { TasksInBranches = node.TasksInBranches.Add(tasks) });
-            Enqueue(branches, new(InBranch(group, [.. counted], there, level + 1)), tasks);
+            Enqueue(branches, new(InBranch(group, [.. counted], branchNodes, level + 1)), tasks);
         }
         return Merged(branches, nodes.Count);
     }

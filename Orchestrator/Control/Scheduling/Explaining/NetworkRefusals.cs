@@ -2,7 +2,7 @@ using Orchestrator.Control.Networks;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Why tasks cannot join their networks, or publish their ports; each asked only when it is so.</summary>
+/// <summary>Explains network and port rejections. Call each method only after its filter has failed.</summary>
 internal static class NetworkRefusals
 {
     public static RefusalDetail LostNetwork(SpecialNodes group) => new(
@@ -43,6 +43,6 @@ internal static class NetworkRefusals
             "the node's swarmnet version does not support networks with several subnets",
             "upgrade swarmnet on the node"),
         _ => new("the node has no overlay node number yet",
-            $"wait for the node to connect; at most {Defaults.MostNodeNumbers} nodes can have a number"),
+            $"wait for the node to connect; at most {Defaults.MaxNodeNumber} nodes can have a number"),
     };
 }

@@ -3,10 +3,10 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>What a node holds, and what it would take of that which waits.</summary>
-/// <param name="Capacity">what may be promised there</param>
-/// <param name="Waiting">who waits longest first, at most <see cref="MostWaiting"/></param>
-/// <param name="LeftOut">services that wait behind those</param>
+/// <summary>A node's reservations, and whether it would accept the pending tasks.</summary>
+/// <param name="Capacity">the allocatable resources</param>
+/// <param name="Waiting">longest pending first, at most <see cref="MostWaiting"/></param>
+/// <param name="LeftOut">the number of entries omitted because of that limit</param>
 public sealed record NodeExplanation(
     Node Node, NodeUsage Usage, NodeResources Capacity, ImmutableArray<WaitingVerdict> Waiting, int LeftOut)
 {

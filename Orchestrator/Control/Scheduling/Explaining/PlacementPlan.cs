@@ -3,18 +3,18 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Where the tasks of a service would go that has none yet.</summary>
-/// <param name="Tasks">how many were looked at: all, unless there are more than <see cref="MostTasks"/></param>
-/// <param name="Nodes">those that get some, most first</param>
+/// <summary>A scheduling dry run for a service that has no tasks yet.</summary>
+/// <param name="Tasks">the number of simulated tasks, at most <see cref="MostTasks"/></param>
+/// <param name="Nodes">the nodes that get tasks, highest count first</param>
 /// <param name="Explanation">
-/// of the first task that fits nowhere, after all others; of the very first one when all fit
+/// explains the first unplaceable task after all placements, or the first task if all fit
 /// </param>
 public sealed record PlacementPlan(
     int Tasks, int Placed, ImmutableArray<(Node Node, int Tasks)> Nodes, Explanation Explanation)
 {
     public const int MostTasks = 10_000;
 
-    /// <summary>Of those that fit nowhere: what would be pushed out at once, each for one of them.</summary>
+    /// <summary>The immediate preemptions, each for one task that fits nowhere.</summary>
     public ImmutableArray<PushedOut> PushedOut { get; init; } = [];
 
     /// <param name="state">holds the service and its revision, and none of its tasks</param>
@@ -25,15 +25,15 @@ public sealed record PlacementPlan(
         var (count, waiting) = (tasks.Length, After(state, tasks.Select(Change.Create)));
         var decision = new Scheduler().Decide(waiting, now, state.Index, usage: usage);
         var own = decision.Placed.Where(placed => placed.Task.ServiceId == service.Id).ToArray();
-        var asked = own.Length == count ? state : After(waiting, decision.Placed.Select(Assign));
+        var explained = own.Length == count ? state : After(waiting, decision.Placed.Select(Assign));
         return new(
             count, own.Length,
             [.. own.GroupBy(placed => placed.Node).Select(node => (node.Key, node.Count()))
                 .OrderByDescending(node => node.Item2).ThenBy(node => node.Key.Key, StringComparer.Ordinal)],
-            new Explainer(asked, now, usage).Explain(asked.Revision(service.Id, service.TemplateRevision)!))
+            new Explainer(explained, now, usage).Explain(explained.Revision(service.Id, service.TemplateRevision)!))
         {
-            PushedOut = [.. decision.Preempted.Where(made => made.For.ServiceId == service.Id)
-                .Select(made => new PushedOut(made.Node, [.. made.Victims.Select(state.NameOf)]))],
+            PushedOut = [.. decision.Preempted.Where(preemption => preemption.For.ServiceId == service.Id)
+                .Select(preemption => new PushedOut(preemption.Node, [.. preemption.Victims.Select(state.NameOf)]))],
         };
     }
 
@@ -71,6 +71,6 @@ public sealed record PlacementPlan(
     }
 }
 
-/// <summary>Tasks of lower priority that would have to go for one of a service.</summary>
+/// <summary>The lower-priority tasks that one task would preempt.</summary>
 /// <param name="Tasks">by name, <c>web.1</c></param>
 public sealed record PushedOut(Node Node, ImmutableArray<string> Tasks);

@@ -4,15 +4,15 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Why one node is refused.</summary>
-/// <param name="What">what was asked for, and what the node has</param>
-/// <param name="Remedy">what would make it fit, a command where there is one</param>
+/// <summary>Why a filter rejects a node.</summary>
+/// <param name="What">the requirement and the node's actual value</param>
+/// <param name="Remedy">how to make the node eligible, as a command if possible</param>
 internal readonly record struct RefusalDetail(string What, string Remedy)
 {
     public override string ToString() => $"{What}: {Remedy}";
 }
 
-/// <summary>One for each filter; asked only of nodes that the filter refuses.</summary>
+/// <summary>One method per filter, called only for nodes that the filter rejects.</summary>
 internal static class RefusalDetails
 {
     private const string NodeLabels = "node.labels.";
@@ -143,7 +143,7 @@ internal static class RefusalDetails
         $"swarmnet node update --label-add {LabelNames.Slots}={candidate.Usage.Tasks + 1} "
             + NameOf(candidate.Node));
 
-    /// <summary>As the commands take it.</summary>
+    /// <summary>The node's name as CLI commands accept it.</summary>
     public static string NameOf(Node node) => node switch
     {
         { Spec.Name: { Length: > 0 } name } => name,

@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Why a task fits nowhere, in one line, and when it is tried again.</summary>
+/// <summary>Why a task fits nowhere, in one line, and the events that trigger a retry.</summary>
 internal sealed record RefusalReason(string Text, WakeEvents Wakes)
 {
     private static readonly (WakeEvents Event, string Verb)[] OfTasks =
@@ -14,7 +14,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
         (WakeEvents.NodeNetworks, "is ready for networks"), (WakeEvents.Volumes, "gets the volume"),
     ];
 
-    /// <summary>Counts the nodes by the first filter that refused them, most first.</summary>
+    /// <summary>Counts the nodes by the first filter that rejects them, highest count first.</summary>
     public static RefusalReason Of(SpecialNodes group, CandidateTable table)
     {
         var counts = new Dictionary<NodeFilter, int>();
@@ -24,45 +24,45 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
         return Of(group, counts);
     }
 
-    /// <param name="counts">refused nodes; none: there are no nodes</param>
+    /// <param name="counts">rejected nodes per filter; empty if the cluster has no nodes</param>
     public static RefusalReason Of(SpecialNodes group, IReadOnlyDictionary<NodeFilter, int> counts)
     {
         if (counts.Count == 0)
             return new("no suitable node (the cluster has no nodes); retried when a node joins", WakeEvents.All);
-        var reasons = MostFirst(counts).Select(count => count.Key.Explain(group, count.Value));
+        var reasons = ByCount(counts).Select(count => count.Key.Explain(group, count.Value));
         var wakes = counts.Keys.Aggregate(WakeEvents.None, (all, filter) => all | filter.Wakes);
-        var again = wakes == WakeEvents.None ? "" : $"; retried when {InWords(wakes)}";
-        return new($"no suitable node ({string.Join("; ", reasons)}){again}", wakes);
+        var retry = wakes == WakeEvents.None ? "" : $"; retried when {InWords(wakes)}";
+        return new($"no suitable node ({string.Join("; ", reasons)}){retry}", wakes);
     }
 
-    /// <summary>Of a task that has no other node to go to.</summary>
-    /// <param name="node">null: it is gone</param>
+    /// <summary>The reason for a task that is bound to one node.</summary>
+    /// <param name="node">null if the node was removed</param>
     public static RefusalReason OnItsNode(SpecialNodes group, Candidate? node)
     {
         if (node is null)
             return new("the task's node was removed", WakeEvents.NodeReady);
         var filter = NodeFilters.All.FirstRefusal(group, node)!;
-        var again = filter.Wakes == WakeEvents.None ? "" : $"; retried when {InWords(filter.Wakes)}";
+        var retry = filter.Wakes == WakeEvents.None ? "" : $"; retried when {InWords(filter.Wakes)}";
         return new(
-            $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).What}){again}",
+            $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).What}){retry}",
             filter.Wakes);
     }
 
-    public static IEnumerable<KeyValuePair<NodeFilter, int>> MostFirst(IReadOnlyDictionary<NodeFilter, int> counts) =>
+    public static IEnumerable<KeyValuePair<NodeFilter, int>> ByCount(IReadOnlyDictionary<NodeFilter, int> counts) =>
         counts.OrderByDescending(count => count.Value).ThenBy(count => count.Key.Name, StringComparer.Ordinal);
 
-    /// <summary><c>a task ends, or a node gets more room</c></summary>
+    /// <summary>For example: <c>a task ends, or a node gains capacity</c>.</summary>
     public static string InWords(WakeEvents wakes) => string.Join(", or ",
         new[] { Sentence("a task", OfTasks, wakes), Sentence("a node", OfNodes, wakes) }.OfType<string>());
 
     private static string? Sentence(string subject, (WakeEvents Event, string Verb)[] verbs, WakeEvents wakes)
     {
-        string[] those = [.. verbs.Where(verb => wakes.HasFlag(verb.Event)).Select(verb => verb.Verb)];
-        return those.Length switch
+        string[] matching = [.. verbs.Where(verb => wakes.HasFlag(verb.Event)).Select(verb => verb.Verb)];
+        return matching.Length switch
         {
             0 => null,
-            1 => $"{subject} {those[0]}",
-            _ => $"{subject} {string.Join(", ", those[..^1])} or {those[^1]}",
+            1 => $"{subject} {matching[0]}",
+            _ => $"{subject} {string.Join(", ", matching[..^1])} or {matching[^1]}",
         };
     }
 }

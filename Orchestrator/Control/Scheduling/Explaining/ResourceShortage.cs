@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Of what a node has too little for a group, each dimension by itself.</summary>
+/// <summary>Describes each resource that a node lacks for a group.</summary>
 internal static class ResourceShortage
 {
     public static RefusalDetail Of(SchedulingRequest request, Candidate candidate)
@@ -17,10 +17,10 @@ internal static class ResourceShortage
         Dimension[] beyond = [.. lacking.Where(each => each.Asked > each.Capacity)];
         if (beyond.Length > 0)
             return $"reserve no more than the node's capacity: {Joined(beyond, each => each.Capacity)}";
-        var room = $"free up {Joined(lacking, each => each.Asked - each.Free)} on the node";
+        var advice = $"free up {Joined(lacking, each => each.Asked - each.Free)} on the node";
         return lacking.Any(each => each.Free == 0)
-            ? room
-            : $"{room}, or reserve at most {Joined(lacking, each => each.Free)}";
+            ? advice
+            : $"{advice}, or reserve at most {Joined(lacking, each => each.Free)}";
     }
 
     private static IEnumerable<Dimension> Dimensions(SchedulingRequest request, Candidate candidate)
@@ -45,11 +45,11 @@ internal static class ResourceShortage
 
     private static string Count(long amount) => amount.ToString(CultureInfo.InvariantCulture);
 
-    /// <param name="Text">an amount of it</param>
+    /// <param name="Text">formats an amount</param>
     private readonly record struct Dimension(
         string Name, Func<long, string> Text, long Asked, long Used, long Capacity)
     {
-        /// <summary>A node that promised more than it has now has nothing left.</summary>
+        /// <summary>0 if the reservations exceed the node's current capacity.</summary>
         public long Free => Math.Max(0, Capacity - Used);
     }
 }

@@ -2,18 +2,17 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Explaining;
 
-/// <summary>Equal tasks that have no node.</summary>
-/// <param name="Since">when the oldest was made</param>
-/// <param name="Reason">why that one waits, by its last try; empty before that</param>
+/// <summary>The unassigned tasks of one service revision.</summary>
+/// <param name="Since">the creation time of the oldest task</param>
+/// <param name="Reason">that task's last scheduling error; empty before the first attempt</param>
 public sealed record WaitingTasks(ServiceRevision Revision, int Count, DateTimeOffset Since, string Reason)
 {
-    /// <summary>Of the service, by revision.</summary>
     public static IEnumerable<WaitingTasks> Of(StateSnapshot state, ServiceId service) =>
         Grouped(state, state.TasksOf(service).Values.Where(state.IsUnplaced));
 
     public static IEnumerable<WaitingTasks> Of(StateSnapshot state) => Grouped(state, state.UnplacedTasks);
 
-    /// <summary>Who waits longest comes first.</summary>
+    /// <summary>Longest pending first.</summary>
     private static IEnumerable<WaitingTasks> Grouped(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
         from task in tasks
         group task by (task.ServiceId, task.Revision) into equal

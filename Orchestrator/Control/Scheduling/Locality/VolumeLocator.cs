@@ -26,7 +26,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         .. from service in state.Services.Values
            where service.Spec.Template.AllMounts().Any(VolumeMounts.IsLocal)
            from dependency in Dependencies.Of(service.Spec)
-           let source = state.In(service.Namespace).ServiceMeant(dependency.Service)
+           let source = state.In(service.Namespace).ResolveService(dependency.Service)
            where source is not null
            select source.Id,
     ];
@@ -38,7 +38,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         let sharer = state.ServiceNamed(row.ServiceName)
         where sharer is not null
         from dependency in Dependencies.Of(sharer.Spec)
-        let source = state.In(sharer.Namespace).ServiceMeant(dependency.Service)
+        let source = state.In(sharer.Namespace).ResolveService(dependency.Service)
         where source is not null && PathHomes.Of(state, sharer.Spec) is not null
         select (source.Id, row.Home!.NodeId)).ToLookup(one => one.Id, one => one.NodeId);
 

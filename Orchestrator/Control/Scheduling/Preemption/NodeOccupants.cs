@@ -2,13 +2,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>Who holds resources of the nodes, each node looked up when it is asked for.</summary>
+/// <summary>The tasks that hold resources on each node, loaded on demand.</summary>
 internal sealed class NodeOccupants(StateSnapshot state)
 {
     private readonly Dictionary<string, ImmutableArray<Occupant>> _byNode = new(StringComparer.Ordinal);
     private readonly Dictionary<ServiceId, int> _levels = [];
 
-    /// <summary>In the order in which they are asked to go; those that the run has placed are not among them.</summary>
+    /// <summary>In eviction order. Excludes tasks placed in this run.</summary>
     public ImmutableArray<Occupant> Of(Node node)
     {
         if (!_byNode.TryGetValue(node.Key, out var occupants))
@@ -16,7 +16,7 @@ internal sealed class NodeOccupants(StateSnapshot state)
         return occupants;
     }
 
-    /// <summary>They are told to go: what they hold is free soon.</summary>
+    /// <summary>Marks occupants as evicted, so their resources count as free soon.</summary>
     public void MarkLeaving(Node node, ImmutableArray<Occupant> leaving, Func<ServiceTask, ServiceTask> evict) =>
         _byNode[node.Key] = [.. Of(node).Select(occupant => leaving.Contains(occupant)
             ? occupant with { Holder = evict(occupant.Holder) }

@@ -3,15 +3,15 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>A task that holds resources of a node, and what it gives back when it goes.</summary>
-/// <param name="Level">its priority, or that of what goes with it when that is higher</param>
+/// <summary>A task that holds resources on a node.</summary>
+/// <param name="Level">the highest priority among the task and the tasks that would stop with it</param>
 internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
 {
-    /// <summary>Beyond its grace period; then it is not waited for any more.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    /// <summary>How long the scheduler waits for a stopping task beyond its grace period.</summary>
+    private static readonly TimeSpan StopMargin = TimeSpan.FromMinutes(1);
 
     /// <summary>Keeps the arithmetic on times within range.</summary>
-    private static readonly TimeSpan LongestGrace = TimeSpan.FromDays(3650);
+    private static readonly TimeSpan MaxGrace = TimeSpan.FromDays(3650);
 
     public static Occupant Of(StateSnapshot state, ServiceTask task) =>
         Of(state, task, each => Priority.Of(state, each).Level);
@@ -24,22 +24,22 @@ internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
         return new(task, state.SpecOf(task), level);
     }
 
-    /// <summary>Told to go already: its room comes back without asking.</summary>
+    /// <summary>Already stopping: its resources are freed without preemption.</summary>
     public bool IsLeaving => ReservationTable.IsLeaving(Holder);
 
-    /// <summary>It is leaving, and not for so long that it may hang.</summary>
+    /// <summary>The task is stopping and not overdue. An overdue task may be hung.</summary>
     public bool LeavesSoon(StateSnapshot state, DateTimeOffset now) => IsLeaving && Overdue(state, now) < TimeSpan.Zero;
 
     /// <summary>Negative while a leaving task is still waited for.</summary>
     public TimeSpan Overdue(StateSnapshot state, DateTimeOffset now)
     {
         var grace = state.StopGraceOf(Holder.ServiceId) ?? Defaults.StopGracePeriod;
-        return now - Holder.Meta.UpdatedAt - Patience - (grace < LongestGrace ? grace : LongestGrace);
+        return now - Holder.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
     }
 
     public NodeUsage LeftBy(NodeUsage usage) => usage.WithTask(Spec, Holder, -1);
 
-    /// <summary>Who is asked to go before whom: of lower priority, then younger.</summary>
+    /// <summary>The eviction order: lowest priority first, then youngest.</summary>
     public static int Compare(Occupant one, Occupant other)
     {
         if (one.Level != other.Level)

@@ -3,18 +3,18 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>Tasks that have to go so that another one has room on their node.</summary>
+/// <summary>The tasks to evict from a node so that another task fits there.</summary>
 /// <param name="Victims">with their evictions</param>
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
 /// <summary>
-/// Makes room for waiting tasks that may push others out: on the node where the fewest have to go, of these where they
-/// matter least. What is on its way out already counts as gone, so nobody is pushed out twice for the same room.
+/// Preempts tasks for pending ones. Prefers the node with the fewest victims, then with the lowest victim priority.
+/// Stopping tasks count as gone, so the same capacity is not freed twice.
 /// </summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
-    /// <summary>Tasks that get a claim in one decision; the next one goes on.</summary>
-    private const int MostAtOnce = 64;
+    /// <summary>Limits the claims per decision; the next decision continues.</summary>
+    private const int MaxClaims = 64;
 
     private readonly NodeOccupants _occupants = new(state);
     private readonly List<Preempted> _made = [];
@@ -28,26 +28,23 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     public NodeOccupants Occupants => _occupants;
 
-    /// <summary>When a claim of this decision stops counting on a task that has not stopped. That causes no event.
-    /// </summary>
+    /// <summary>When the first awaited stopping task becomes overdue. No event signals this.</summary>
     public DateTimeOffset? Deadline { get; private set; }
 
-    /// <summary>
-    /// Finds room for tasks of a group that fit nowhere now, and keeps it from groups that come after.
-    /// </summary>
-    /// <param name="refused">why the first does not fit</param>
-    /// <returns>for each task what it waits for</returns>
+    /// <summary>Finds capacity for a group's unplaceable tasks, and reserves it against later groups.</summary>
+    /// <param name="refused">why the first task does not fit</param>
+    /// <returns>the pending reason for each task</returns>
     public IEnumerable<string> MakeRoom(Preemptor who, ServiceTask[] tasks, string refused)
     {
-        List<RoomPlan> plans = _claims >= MostAtOnce ? [] :
+        List<EvictionPlan> plans = _claims >= MaxClaims ? [] :
         [
             .. (who.Only is { } only ? [only] : table.All.ToArray())
                 .Where(candidate => NodeFilters.Fixed.PassAll(who.Group, candidate))
-                .Select(candidate => PlanFor(who, candidate)).OfType<RoomPlan>(),
+                .Select(candidate => PlanFor(who, candidate)).OfType<EvictionPlan>(),
         ];
         foreach (var task in tasks)
         {
-            if (_claims >= MostAtOnce || BestOf(plans, task) is not { } best)
+            if (_claims >= MaxClaims || BestOf(plans, task) is not { } best)
             {
                 yield return refused;
                 continue;
@@ -63,38 +60,38 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         }
     }
 
-    /// <summary>Tasks of these services there are not pushed out: one that matters as much needs them.</summary>
+    /// <summary>Protects these services' tasks on the node: a task of at least equal priority needs them.</summary>
     public void Keep(Candidate candidate, IEnumerable<ServiceId> services)
     {
         foreach (var service in services)
             _kept.Add((candidate, service));
     }
 
-    /// <summary>Where tasks leave for this one already; else where it takes the least.</summary>
-    private RoomPlan? BestOf(List<RoomPlan> plans, ServiceTask task)
+    /// <summary>Prefers a node where victims are already stopping for this task, then the cheapest plan.</summary>
+    private EvictionPlan? BestOf(List<EvictionPlan> plans, ServiceTask task)
     {
         if (plans.Count == 0)
             return null;
-        if (plans.Find(plan => plan.Victims.IsEmpty && LeaveFor(plan.Candidate, task)) is { } claimed)
+        if (plans.Find(plan => plan.Victims.IsEmpty && HasVictimsFor(plan.Candidate, task)) is { } claimed)
             return claimed;
-        if (IsFollowing(task))
+        if (HasLivePredecessor(task))
             return plans.Where(plan => plan.Victims.IsEmpty).Min();
         var best = plans.Min()!;
         return ExceedsBudget(best.Victims) ? plans.Where(plan => !ExceedsBudget(plan.Victims)).Min() ?? best : best;
     }
 
-    /// <summary>The task that it replaces has room still, which may be its own soon: nobody goes yet.</summary>
-    private bool IsFollowing(ServiceTask task) =>
+    /// <summary>The task's predecessor still holds capacity that may be free soon, so nothing is preempted.</summary>
+    private bool HasLivePredecessor(ServiceTask task) =>
         task.Restart?.Replaces is { } former && state.Task(former) is { NodeId: { } node } old
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
-    private bool LeaveFor(Candidate candidate, ServiceTask task) =>
+    private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
         _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.For == task.Id);
 
     /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
-    public RoomPlan? WithoutVictims(SpecialNodes group, Candidate candidate) =>
+    public EvictionPlan? WithoutVictims(SpecialNodes group, Candidate candidate) =>
         UsageWithout(candidate, static _ => true) is var soon && FitsWith(soon, group, candidate)
-            ? new RoomPlan(candidate, [], soon)
+            ? new EvictionPlan(candidate, [], soon)
             : null;
 
     /// <summary>
@@ -109,7 +106,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         .Where(occupant => occupant.LeavesSoon(state, now) && counts(occupant))
         .Aggregate(candidate.Usage, (left, occupant) => occupant.LeftBy(left));
 
-    private RoomPlan? PlanFor(Preemptor who, Candidate candidate)
+    private EvictionPlan? PlanFor(Preemptor who, Candidate candidate)
     {
         if (WithoutVictims(who.Group, candidate) is { } free)
             return free;
@@ -128,15 +125,15 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             return Among([.. lower.Where(occupant => !ExceedsBudget([occupant]))]) ?? plan;
         return plan;
 
-        RoomPlan? Among(Occupant[] some) => VictimSearch.Find(some, soon, Fits) is { } victims
-            ? new RoomPlan(candidate, victims, victims.Aggregate(soon, (left, victim) => victim.LeftBy(left)))
+        EvictionPlan? Among(Occupant[] some) => VictimSearch.Find(some, soon, Fits) is { } victims
+            ? new EvictionPlan(candidate, victims, victims.Aggregate(soon, (left, victim) => victim.LeftBy(left)))
             : null;
     }
 
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
         Gate.ExceedsBudget([.. victims.Select(victim => victim.Holder)], StopCause.Preemption);
 
-    /// <summary>The filters look at the candidate: it is shown to them as it would be.</summary>
+    /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
     public static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)
     {
         var actual = candidate.Usage;
@@ -148,7 +145,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     /// <summary>Marks the plan's victims, and keeps the capacity for the task during this decision.</summary>
     /// <param name="reason">for the victims</param>
-    public void Take(Preemptor who, RoomPlan plan, ServiceTask task, string reason)
+    public void Take(Preemptor who, EvictionPlan plan, ServiceTask task, string reason)
     {
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
@@ -159,7 +156,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             _made.Add(new Preempted(task, node, [.. victims.Select(victim => permit.Evict(victim, reason, task.Id))]));
             _occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
         }
-        // Until it is there nobody of lower priority gets that room.
+        // Keeps lower-priority tasks from taking the capacity before this task is placed.
         Claim(who, plan.Candidate, plan.Left);
         Keep(plan.Candidate, who.Needed);
         foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.LeavesSoon(state, now)))
@@ -183,7 +180,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             nodes.ForEach(group.AddClaim);
     }
 
-    private static string Waiting(RoomPlan plan)
+    private static string Waiting(EvictionPlan plan)
     {
         var name = plan.Candidate.Node.Description.Hostname;
         return plan.Victims.Length switch
@@ -195,18 +192,18 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     }
 }
 
-/// <summary>How room can be made on one node; the least is the best.</summary>
-/// <param name="Victims">none: it is enough to wait for those that are leaving</param>
-/// <param name="Left">the node's usage when all of them have gone</param>
-internal sealed record RoomPlan(Candidate Candidate, ImmutableArray<Occupant> Victims, NodeUsage Left)
-    : IComparable<RoomPlan>
+/// <summary>A plan to free capacity on one node. The best plan sorts first.</summary>
+/// <param name="Victims">empty if waiting for the stopping tasks is enough</param>
+/// <param name="Left">the node's usage after the victims and the stopping tasks are gone</param>
+internal sealed record EvictionPlan(Candidate Candidate, ImmutableArray<Occupant> Victims, NodeUsage Left)
+    : IComparable<EvictionPlan>
 {
     private int HighestLevel => Victims.IsEmpty ? int.MinValue : Victims.Max(victim => victim.Level);
 
     private DateTimeOffset Oldest =>
         Victims.IsEmpty ? DateTimeOffset.MaxValue : Victims.Min(victim => victim.Holder.Meta.CreatedAt);
 
-    public int CompareTo(RoomPlan? other)
+    public int CompareTo(EvictionPlan? other)
     {
         if (other is null)
             return 1;

@@ -1,10 +1,10 @@
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>Equal tasks that fit nowhere, and may push others out.</summary>
-/// <param name="Needed">services that it wants to be near to: it never pushes them out</param>
+/// <summary>A group of identical unplaceable tasks that may preempt others.</summary>
+/// <param name="Needed">services that the group must be colocated with, and therefore never preempts</param>
 internal sealed record Preemptor(SpecialNodes Group, Priority Priority, IReadOnlySet<ServiceId> Needed)
 {
-    /// <summary>The one node that they may go to; null for any.</summary>
+    /// <summary>The only node that the tasks may run on; null for any.</summary>
     public Candidate? Only { get; init; }
 
     /// <summary>Queues are enabled.</summary>

@@ -3,12 +3,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>How much a service matters when room is short.</summary>
+/// <summary>A service's scheduling priority.</summary>
 /// <param name="Level">higher comes first</param>
-/// <param name="MayEvict">it may push out tasks of strictly lower levels</param>
+/// <param name="MayEvict">its tasks may preempt tasks of strictly lower levels</param>
 public readonly record struct Priority(int Level, bool MayEvict)
 {
-    /// <summary>By the newest labels, so that a change of priority needs no new tasks.</summary>
+    /// <summary>Reads the service's current labels, so that a priority change replaces no tasks.</summary>
     public static Priority Of(StateSnapshot state, ServiceTask task) =>
         Of(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task));
 

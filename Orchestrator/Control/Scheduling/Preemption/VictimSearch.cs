@@ -2,23 +2,23 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Preemption;
 
-/// <summary>The fewest tasks of one node that have to go so that something fits; of equally many the first.</summary>
+/// <summary>Finds the smallest set of victims on a node. Ties are broken by eviction order.</summary>
 internal static class VictimSearch
 {
-    /// <summary>Sets that are tried at most for one node; beyond it the largest go first.</summary>
-    private const int MostTries = 4096;
+    /// <summary>Limits the sets tried per node. Beyond it, the largest tasks are chosen greedily.</summary>
+    private const int MaxTries = 4096;
 
-    /// <param name="occupants">who may be asked to go, the first rather than the last</param>
-    /// <param name="usage">of the node while all of them are there</param>
-    /// <param name="fits">whether the node, used like that, takes what waits; more room never hurts</param>
-    /// <returns>null when not even all of them make room</returns>
+    /// <param name="occupants">the possible victims, in eviction order</param>
+    /// <param name="usage">the node's usage with all of them</param>
+    /// <param name="fits">whether the pending task fits with a given usage; must be monotonic</param>
+    /// <returns>null if evicting all of them is not enough</returns>
     public static ImmutableArray<Occupant>? Find(
         IReadOnlyList<Occupant> occupants, NodeUsage usage, Func<NodeUsage, bool> fits)
     {
         if (!fits(occupants.Aggregate(usage, (left, occupant) => occupant.LeftBy(left))))
             return null;
         var enough = LargestFirst(occupants, usage, fits);
-        var tries = MostTries;
+        var tries = MaxTries;
         for (var count = 1; count <= enough.Length; count++)
         {
             if (Combinations(occupants.Count, count) > tries)
@@ -29,7 +29,7 @@ internal static class VictimSearch
         return enough;
     }
 
-    /// <summary>The first set of that many, in the order of their places.</summary>
+    /// <summary>The first sufficient set of this size, in list order.</summary>
     private static List<Occupant>? First(IReadOnlyList<Occupant> occupants, int from, int count, NodeUsage usage,
         Func<NodeUsage, bool> fits, ref int tries)
     {
@@ -48,7 +48,7 @@ internal static class VictimSearch
         return null;
     }
 
-    /// <summary>Exact for one kind of resource; else few, and none that is not needed.</summary>
+    /// <summary>Optimal for a single resource. Otherwise a small set without redundant victims.</summary>
     private static ImmutableArray<Occupant> LargestFirst(
         IReadOnlyList<Occupant> occupants, NodeUsage usage, Func<NodeUsage, bool> fits)
     {
@@ -70,7 +70,7 @@ internal static class VictimSearch
         return [.. chosen];
     }
 
-    /// <summary>Its part of what is used there.</summary>
+    /// <summary>The occupant's share of the node's reserved CPU and memory.</summary>
     private static double SizeOf(Occupant occupant, NodeUsage usage)
     {
         var left = occupant.LeftBy(usage);
@@ -82,7 +82,7 @@ internal static class VictimSearch
     private static long Combinations(int of, int count)
     {
         long result = 1;
-        for (var at = 0; at < count && result <= MostTries; at++)
+        for (var at = 0; at < count && result <= MaxTries; at++)
             result = result * (of - at) / (at + 1);
         return result;
     }

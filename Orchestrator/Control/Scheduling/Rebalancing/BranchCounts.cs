@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>How many tasks of a group's service stay in each branch that they are spread over.</summary>
+/// <summary>Counts a service's tasks in each spread branch, excluding leaving tasks.</summary>
 internal sealed class BranchCounts
 {
     private readonly NodePool _pool;
@@ -16,11 +16,11 @@ internal sealed class BranchCounts
                 _tasks[branch] = _tasks.GetValueOrDefault(branch) + group.StayingOn(candidate);
     }
 
-    /// <summary>In the branches that the node is in, outermost first.</summary>
+    /// <summary>The counts of the node's branches, outermost first.</summary>
     public ImmutableArray<int> Of(Candidate candidate) =>
         [.. Path(candidate).Select(branch => _tasks.GetValueOrDefault(branch))];
 
-    /// <summary>The level at which two nodes part; the number of levels when they do not.</summary>
+    /// <summary>The first level at which the nodes' branches differ; the number of levels if none does.</summary>
     public int Parting(Candidate one, Candidate other) =>
         Path(one).Zip(Path(other)).TakeWhile(pair => pair.First == pair.Second).Count();
 

@@ -5,10 +5,10 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Why the tasks of a service are not to be moved now, or not at all.</summary>
+/// <summary>Why a service cannot be rebalanced, temporarily or permanently.</summary>
 internal static class MoveObstacle
 {
-    /// <returns>null when they may be</returns>
+    /// <returns>null if its tasks may be moved</returns>
     public static LeftAlone? Of(StateSnapshot state, Service service, bool withLocalData)
     {
         if (service.Spec.Mode.Kind != ModeKind.Replicated)
@@ -24,13 +24,13 @@ internal static class MoveObstacle
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
                 Passes: false);
-        if (!withLocalData && KeepsLocalData(state, service) is { } who)
-            return new(service, $"{who} keep local data that would not move with them: name the service "
+        if (!withLocalData && KeepsLocalData(state, service) is { } subject)
+            return new(service, $"{subject} keep local data that would not move with them: name the service "
                 + "explicitly to move them anyway", Passes: false);
-        return Unrest(state, service) is { } why ? new(service, why, Passes: true) : null;
+        return BusyReason(state, service) is { } why ? new(service, why, Passes: true) : null;
     }
 
-    /// <returns>which tasks do; null when none does</returns>
+    /// <returns>a description of the tasks with local data; null if there are none</returns>
     private static string? KeepsLocalData(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
@@ -44,18 +44,18 @@ internal static class MoveObstacle
         bool UsesItsNode(ServiceTask task) => LocalData.KindOf(state, task) >= LocalDataKind.HostFiles;
     }
 
-    private static string? Unrest(StateSnapshot state, Service service)
+    private static string? BusyReason(StateSnapshot state, Service service)
     {
         if (service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused
             or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
             return "an update is in progress";
         foreach (var task in state.TasksOf(service.Id).Values)
-            if (Unrest(state, service, task) is { } why)
+            if (BusyReason(state, service, task) is { } why)
                 return why;
         return null;
     }
 
-    private static string? Unrest(StateSnapshot state, Service service, ServiceTask task)
+    private static string? BusyReason(StateSnapshot state, Service service, ServiceTask task)
     {
         if (task.Desired > TaskState.Complete)
             return task.Status.State.HoldsResources() && IsOnReadyNode(state, task) ? "some tasks are stopping" : null;

@@ -1,24 +1,24 @@
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
-/// Whether a task that is on neither of two nodes is better off on the second. It goes through the parts of a rank in
-/// their order, as the scheduler does, and stops at the first that differs.
+/// Decides whether the target node is better than the source for a task that is counted on neither. Compares the rank
+/// criteria in the scheduler's order and stops at the first difference.
 /// </summary>
 /// <remarks>
-/// A part that counts tasks differs by two with the task back on its node: the move leaves the two more even, and the
-/// way back would not. Other services change none of a service's own parts; so moves come to an end.
+/// With the task on its source, a task count then differs by at least two, so the reverse move is never better.
+/// Other services do not affect a service's own criteria, so rebalancing terminates.
 /// </remarks>
 internal static class MoveReason
 {
     /// <summary>Shares must differ by this much, in millionths, after the move: each move costs a restart.</summary>
-    private const long ClearShare = 50_000;
+    private const long MinShareGain = 50_000;
 
     private const double Percent = 10_000;
 
-    /// <param name="source">the task is taken off it</param>
-    /// <param name="isShared">others follow it: what that does to the load of nodes is not known</param>
+    /// <param name="source">its usage already excludes the task</param>
+    /// <param name="isShared">other tasks move with this one, so the effect on node load is unknown</param>
     /// <param name="byLoad">for the usage strategy, replaces the criteria that come after the branches</param>
-    /// <returns>why, in words; null when it had better stay</returns>
+    /// <returns>the reason for the move; null if the task should stay</returns>
     public static string? Of(
         SpecialNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared,
         Func<string?>? byLoad)
@@ -26,9 +26,9 @@ internal static class MoveReason
         var (from, to) = (group.RankOf(source), group.RankOf(target));
         if (to.Failures > 0 || to.Unmet > from.Unmet)
             return null;
-        var wishes = group.Request.UnmetWishes(source.Node) - group.Request.UnmetWishes(target.Node);
-        if (wishes != 0)
-            return wishes > 0 ? "the target node meets more of the service's soft constraints" : null;
+        var softGain = group.Request.UnmetWishes(source.Node) - group.Request.UnmetWishes(target.Node);
+        if (softGain != 0)
+            return softGain > 0 ? "the target node meets more of the service's soft constraints" : null;
         var (here, there) = (branches.Of(source), branches.Of(target));
         for (var level = branches.Parting(source, target); level < here.Length; level++)
             if (here[level] != there[level])
@@ -51,8 +51,8 @@ internal static class MoveReason
                     + Name(target);
         var (cpu, cpuThere) = (NodeRank.CpuAfter(request, source), NodeRank.CpuAfter(request, target));
         var (memory, memoryThere) = (NodeRank.MemoryAfter(request, source), NodeRank.MemoryAfter(request, target));
-        if ((request.NanoCpus > 0 && cpu - cpuThere <= ClearShare)
-            || (request.MemoryBytes > 0 && memory - memoryThere <= ClearShare))
+        if ((request.NanoCpus > 0 && cpu - cpuThere <= MinShareGain)
+            || (request.MemoryBytes > 0 && memory - memoryThere <= MinShareGain))
             return null;
         return request.NanoCpus > 0
             ? $"{cpu / Percent:0}% of {Name(source)}'s CPUs are reserved; after the move, "

@@ -6,12 +6,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>What is to be evened out.</summary>
-/// <param name="MaxMoves">together with those that are under way already</param>
-/// <param name="WithLocalData">also tasks whose data stays behind on their node</param>
+/// <summary>The services to rebalance, and the limits.</summary>
+/// <param name="MaxMoves">includes moves in progress</param>
+/// <param name="WithLocalData">also moves tasks whose data stays behind on their node</param>
 public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves, bool WithLocalData)
 {
-    /// <summary>Also tasks of which a move was given up a short while ago.</summary>
+    /// <summary>Also moves tasks whose previous move was recently abandoned.</summary>
     public bool WithGivenUp { get; init; } = true;
 
     /// <summary>The nodes that tasks may leave for a reason that depends on loads; null for all.</summary>
@@ -21,19 +21,19 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
     public TimeSpan MinAge { get; init; } = TimeSpan.FromMinutes(1);
 }
 
-/// <summary>A running task that had better run elsewhere.</summary>
-/// <param name="Why">in words</param>
+/// <summary>A proposed move of a running task.</summary>
+/// <param name="Why">the user-facing reason</param>
 public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node To, string Why)
 {
     /// <summary>The reason rests on usage samples, so noise may have caused it.</summary>
     public bool DependsOnLoad { get; init; }
 }
 
-/// <summary>A service that is not looked at.</summary>
-/// <param name="Passes">so that it is worth looking again soon</param>
+/// <summary>A service that is skipped.</summary>
+/// <param name="Passes">the obstacle is temporary, so a retry is worthwhile</param>
 public sealed record LeftAlone(Service Service, string Why, bool Passes);
 
-/// <param name="UnderWay">moves that were begun before and are not done</param>
+/// <param name="UnderWay">the number of earlier moves still in progress</param>
 public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArray<LeftAlone> LeftAlone, int UnderWay)
 {
     /// <summary>Still hot after all moves, hottest first. Empty unless a service has the usage strategy.</summary>
@@ -43,19 +43,19 @@ public sealed record RebalancePlan(ImmutableArray<TaskMove> Moves, ImmutableArra
 public sealed record HotNode(Node Node, double LoadPercent);
 
 /// <summary>
-/// Which running tasks to move so that tasks are spread as if they were placed now. Pure. Each move makes the spread
-/// better by a whole task (or a clear share of a node), so that no move is ever worth going back.
+/// Plans moves so that running tasks are spread as if they were scheduled now. Pure. Each move improves the spread by
+/// a whole task or a significant share of a node, so moves never oscillate.
 /// </summary>
 public static class Rebalancer
 {
-    /// <summary>The service wants it without being asked.</summary>
+    /// <summary>Whether the service has opted in to automatic rebalancing.</summary>
     public static bool IsAutomatic(Service service) => ServiceOptions.AutoRebalance.Of(service.Spec);
 
     public static bool RanksByUsage(Service service, StateSnapshot state) =>
         SchedulingRequest.StrategyOf(service.Spec, state) == SchedulingStrategy.Usage;
 
-    /// <summary>Marks the tasks: their replacements follow from that, within the limits of updates.</summary>
-    /// <returns>changes that hold only for the service as it was</returns>
+    /// <summary>Marks the tasks for eviction. They are then replaced within the service's update limits.</summary>
+    /// <returns>changes that require the service to be unchanged</returns>
     public static IEnumerable<Change> Begin(IEnumerable<TaskMove> moves, DateTimeOffset now) => moves
         .GroupBy(move => move.Service.Key, StringComparer.Ordinal)
         .SelectMany(moved => moved
@@ -68,8 +68,8 @@ public static class Rebalancer
     {
         var (movable, leftAlone) = (new List<Service>(), ImmutableArray.CreateBuilder<LeftAlone>());
         foreach (var service in scope.Services)
-            if (MoveObstacle.Of(state, service, scope.WithLocalData) is { } hindrance)
-                leftAlone.Add(hindrance);
+            if (MoveObstacle.Of(state, service, scope.WithLocalData) is { } obstacle)
+                leftAlone.Add(obstacle);
             else
                 movable.Add(service);
         var underWay = UnderWay(state);
@@ -87,7 +87,7 @@ public static class Rebalancer
         };
     }
 
-    /// <summary>Again and again: what moves makes room, or another balance, for others.</summary>
+    /// <summary>Repeats until no move is found, because one move can enable others.</summary>
     private static ImmutableArray<TaskMove> Moves(
         List<Service> services, RebalancingRun run, HotNodeRelief? relief, int most)
     {

@@ -3,20 +3,20 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
-/// Moves tasks of services that want it when nodes joined or came back: some at a time, when the nodes have settled.
+/// Rebalances opted-in services after nodes join or return, a few tasks at a time, once the nodes are stable.
 /// For services with the usage strategy, it also relieves nodes that stay hot.
 /// </summary>
 public sealed class RebalancingController : IController
 {
     private const string All = "all";
 
-    /// <summary>Under way at once, over all services.</summary>
+    /// <summary>The limit on concurrent moves across all services.</summary>
     private const int Budget = 5;
 
     /// <summary>More than the budget, so that noise in the order of hot nodes interrupts no observation.</summary>
     private const int ObservedMoves = 50;
 
-    /// <summary>No node went or came for so long: one that comes back seldom comes alone.</summary>
+    /// <summary>How long node states must be stable first, because nodes often return together.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(30);
 
     /// <summary>Usage snapshots wake no controller, so the loads are polled.</summary>
@@ -70,7 +70,7 @@ public sealed class RebalancingController : IController
             ],
             byUsage.Length > 0 ? now + LoadCheckPeriod
             : plan.LeftAlone.Any(left => left.Passes) ? now + Settling
-            : EndOfRest(state, services, now));
+            : CooldownEnd(state, services, now));
     }
 
     private void Observe(ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
@@ -81,13 +81,13 @@ public sealed class RebalancingController : IController
                     before.TryGetValue(move.From.Id, out var since) && since < context.Now ? since : context.Now;
     }
 
-    /// <summary>When the first task may be moved again of which a move was given up.</summary>
-    private static DateTimeOffset? EndOfRest(StateSnapshot state, Service[] services, DateTimeOffset now) => services
+    /// <summary>The earliest end of a cooldown after an abandoned move.</summary>
+    private static DateTimeOffset? CooldownEnd(StateSnapshot state, Service[] services, DateTimeOffset now) => services
         .SelectMany(service => state.TasksOf(service.Id).Values)
         .Where(task => task.Desired == TaskState.Running).Select(task => task.StaysUntil)
         .Where(until => until > now).Min();
 
-    /// <summary>A moment that is still to come is of a clock that was set back.</summary>
+    /// <summary>Ignores future timestamps, which result from a clock that was set back.</summary>
     private static DateTimeOffset? LastChange(StateSnapshot state, DateTimeOffset now) => state.Nodes.Values
         .Select(node => (DateTimeOffset?)node.Status.Since).Where(since => since <= now).Max();
 
@@ -95,13 +95,13 @@ public sealed class RebalancingController : IController
     {
         Table.Clusters => now.Cluster?.Spec.Strategy == SchedulingStrategy.Usage
             && before.Cluster?.Spec.Strategy != SchedulingStrategy.Usage,
-        Table.Nodes => IsOtherwise(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
+        Table.Nodes => HasChanged(now.Nodes.GetValueOrDefault(key.Key), before.Nodes.GetValueOrDefault(key.Key)),
         Table.Services => now.Services.TryGetValue(key.Key, out var service) && Rebalancer.IsAutomatic(service),
         Table.Tasks => _isUsed && IsMoving(before, key.Key) && !IsMoving(now, key.Key),
         _ => false,
     };
 
-    private static bool IsOtherwise(Node? now, Node? before) => now is not null
+    private static bool HasChanged(Node? now, Node? before) => now is not null
         && (now.Status.State != before?.Status.State || now.Spec.Availability != before.Spec.Availability);
 
     private static bool IsMoving(StateSnapshot state, string task) => state.Tasks.TryGetValue(task, out var moving)

@@ -6,11 +6,11 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Finds one move after the other, each in the state as it would be after those before.</summary>
+/// <summary>Finds moves one at a time, each in the state that results from the earlier ones.</summary>
 internal sealed class RebalancingRun
 {
-    /// <summary>Nodes that a service's next task may come from, fullest first: a plan does not look at all.</summary>
-    private const int MostSources = 8;
+    /// <summary>Limits the source nodes tried per move, fullest first.</summary>
+    private const int MaxSources = 8;
 
     private readonly DateTimeOffset _now;
     private readonly RebalanceScope _scope;
@@ -61,26 +61,26 @@ internal sealed class RebalancingRun
     public TaskMove? Relieve(Service service, ServiceTask task, Candidate source)
     {
         _pools.Trim();
-        return Look(SchedulingRequest.Of(service, _state), task, source, relieves: true) is { } found
+        return FindMove(SchedulingRequest.Of(service, _state), task, source, relieves: true) is { } found
             && After(task, found) is { } state
-            ? Make(service, task, found, state)
+            ? ApplyMove(service, task, found, state)
             : null;
     }
 
-    /// <returns>null when none is worth it</returns>
+    /// <returns>null if no move is worthwhile</returns>
     public TaskMove? NextMove(Service service)
     {
         _pools.Trim();
         var request = SchedulingRequest.Of(service, _state);
-        // The youngest of each node: it has the least to lose.
+        // The youngest task on each node, which has the least to lose.
         var tasks = _state.TasksOf(service.Id).Values.Where(MayMove)
             .GroupBy(task => task.NodeId!.Value.Value, StringComparer.Ordinal)
             .ToDictionary(node => node.Key, node => node.OrderByDescending(task => task.Meta.CreatedAt)
                 .ThenBy(task => task.Key, StringComparer.Ordinal).First(), StringComparer.Ordinal);
-        foreach (var source in FullestFirst(tasks.Keys, StandingOf(request)).Take(MostSources))
-            if (Look(request, tasks[source.Node.Key], source, relieves: false) is { } found
+        foreach (var source in FullestFirst(tasks.Keys, StandingOf(request)).Take(MaxSources))
+            if (FindMove(request, tasks[source.Node.Key], source, relieves: false) is { } found
                 && After(tasks[source.Node.Key], found) is { } state)
-                return Make(service, tasks[source.Node.Key], found, state);
+                return ApplyMove(service, tasks[source.Node.Key], found, state);
         return null;
     }
 
@@ -131,8 +131,8 @@ internal sealed class RebalancingRun
         ];
     }
 
-    /// <summary>Takes one of the group's tasks off its node, and asks where it would go now.</summary>
-    private Found? Look(SchedulingRequest request, ServiceTask task, Candidate source, bool relieves)
+    /// <summary>Removes a task from its node and finds where the scheduler would place it now.</summary>
+    private Found? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool relieves)
     {
         var load = default(LoadMove);
         if (_table.Loads.IsActive)
@@ -143,7 +143,7 @@ internal sealed class RebalancingRun
         source.Usage = source.Usage.WithTask(request.Spec, task, -1);
         _table.Journal.Add(source.Index);
         var group = StandingOf(request, source);
-        // Both run for a while: what the replacement needs in the cluster is not there because the task has it.
+        // Both tasks overlap for a while, so the replacement cannot reuse the old task's cluster resources.
         var target = NodeFilters.Cluster.PassAll(group, source)
             ? new RankedPlacement(group, _pools.For(group), _table).PlaceNext()
             : null;
@@ -173,8 +173,8 @@ internal sealed class RebalancingRun
         }
     }
 
-    /// <summary>The state when the task has moved, and those have followed that share it.</summary>
-    /// <returns>null when one of them could not</returns>
+    /// <summary>The state after the task and its sharers have moved.</summary>
+    /// <returns>null if a sharer cannot be placed</returns>
     private StateSnapshot? After(ServiceTask task, Found found)
     {
         var followers = SharedTasks.FollowersOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
@@ -186,7 +186,7 @@ internal sealed class RebalancingRun
                 NodeId = null, Grant = null, Status = new TaskStatus { State = TaskState.Pending },
             });
         var state = builder.Build(_state.Index);
-        // A companion of a companion may come up before the one that it follows: then it takes another round.
+        // A sharer may be tried before the sharer that it depends on, and then needs another round.
         for (var waiting = followers; waiting.Length > 0;)
         {
             var left = waiting.Length;
@@ -212,7 +212,7 @@ internal sealed class RebalancingRun
         return builder.Build(_state.Index);
     }
 
-    private TaskMove Make(Service service, ServiceTask task, Found found, StateSnapshot after)
+    private TaskMove ApplyMove(Service service, ServiceTask task, Found found, StateSnapshot after)
     {
         var source = _table.Find(task.NodeId!.Value.Value)!;
         var changed = SharedTasks.FollowersOf(task, _state).Select(follower => after.Task(follower.Id)!.NodeId)
@@ -242,7 +242,7 @@ internal sealed class RebalancingRun
         return group;
     }
 
-    /// <summary>As the state has it.</summary>
+    /// <summary>Resets the candidate's usage to that of the state.</summary>
     private void Refresh(Candidate candidate)
     {
         candidate.Usage = _state.UsageOf(candidate.Node.Id);
@@ -251,6 +251,6 @@ internal sealed class RebalancingRun
         _table.Journal.Add(candidate.Index);
     }
 
-    /// <param name="Grant">what of the target would be the task's own</param>
+    /// <param name="Grant">the task's grant on the target node</param>
     private sealed record Found(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load, bool DependsOnLoad);
 }

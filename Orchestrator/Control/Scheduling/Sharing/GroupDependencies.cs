@@ -1,16 +1,16 @@
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>
-/// What a group's tasks share of others, and where those are: each task goes to a node with one of each, and shares
-/// those that the fewest others of its service share. Where each has its share of them already, it goes only when no
-/// more is to come that needs a companion.
+/// Tracks the source tasks whose network or volumes a group shares. Each task goes to a node that has a source for
+/// every dependency, and picks the least shared ones. A node whose sources already have their fair share is used only
+/// if no further source is pending.
 /// </summary>
 internal sealed class GroupDependencies
 {
     private readonly ImmutableArray<Sources> _all;
     private readonly Dictionary<TaskId, int> _sharers = [];
 
-    /// <param name="own">tasks of the group's service and revision that stay</param>
+    /// <param name="own">the non-leaving tasks of the group's service and revision</param>
     public GroupDependencies(IEnumerable<Sources> all, IEnumerable<ServiceTask> own)
     {
         _all = [.. all];
@@ -24,12 +24,12 @@ internal sealed class GroupDependencies
 
     public bool IsEmpty => _all.IsEmpty;
 
-    /// <summary>Nodes with a task of the first dependency; no other will do.</summary>
+    /// <summary>The nodes with a source for the first dependency. No other node is eligible.</summary>
     public IEnumerable<int> NodesOfFirst() => _all.IsEmpty ? [] : _all[0].ByNode.Keys;
 
     public bool AreMet(Candidate candidate) => FirstUnmet(candidate) is null;
 
-    /// <summary>The first of which the node has nothing to share; null when there is none.</summary>
+    /// <summary>The first dependency with no usable source on the node, or null.</summary>
     public Sources? FirstUnmet(Candidate candidate)
     {
         foreach (var sources in _all)
@@ -38,7 +38,7 @@ internal sealed class GroupDependencies
         return null;
     }
 
-    /// <summary>On the node each task of one of them has its share of the group's tasks already.</summary>
+    /// <summary>Whether all of some dependency's sources on the node already have their fair share.</summary>
     public bool IsFull(Candidate candidate)
     {
         foreach (var sources in _all)
@@ -47,8 +47,8 @@ internal sealed class GroupDependencies
         return false;
     }
 
-    /// <summary>How many of the group's tasks come on each that they share there, rounded down.</summary>
-    /// <param name="tasks">of the group, on the node</param>
+    /// <summary>The group's tasks per source on the node, rounded down.</summary>
+    /// <param name="tasks">the group's task count on the node</param>
     public int Load(Candidate candidate, int tasks)
     {
         if (tasks == 0 || _all.IsEmpty)
@@ -59,7 +59,7 @@ internal sealed class GroupDependencies
         return fewest == 0 ? tasks : tasks / fewest;
     }
 
-    /// <summary>What the next task shares on the node, one for each dependency; it counts from now on.</summary>
+    /// <summary>Chooses and records one source per dependency for the next task on the node.</summary>
     public ImmutableArray<SharedTask> Choose(Candidate candidate)
     {
         if (_all.IsEmpty)
@@ -69,7 +69,7 @@ internal sealed class GroupDependencies
             .. _all.Select(sources => new SharedTask
             {
                 Service = sources.Dependency.Service,
-                TaskId = sources.On(candidate).MinBy(task => Standing(task, sources))!.Id,
+                TaskId = sources.On(candidate).MinBy(task => SourceRank(task, sources))!.Id,
             }),
         ];
         Count(chosen);
@@ -77,10 +77,9 @@ internal sealed class GroupDependencies
     }
 
     /// <summary>
-    /// Lower is better. One with room comes before all; what is about to go, or fails again and again, is left alone
-    /// where there are others.
+    /// Lower is better. Sources below their fair share come first. Leaving and repeatedly failing ones are avoided.
     /// </summary>
-    private (bool IsFull, bool Leaves, bool IsOutdated, bool Fails, int Sharers, int Slot, string Id) Standing(
+    private (bool IsFull, bool Leaves, bool IsOutdated, bool Fails, int Sharers, int Slot, string Id) SourceRank(
         ServiceTask task, Sources sources) => (
         SharersOf(task) >= sources.MostSharers, task.Eviction is not null,
         task.Revision != sources.Service!.TemplateRevision,
@@ -94,25 +93,25 @@ internal sealed class GroupDependencies
 
     private void Count(ImmutableArray<SharedTask> shared)
     {
-        foreach (var task in shared.Select(one => one.TaskId).Distinct()) // by name and by id it is one all the same
+        foreach (var task in shared.Select(one => one.TaskId).Distinct()) // may be listed by both name and ID
             _sharers[task] = _sharers.GetValueOrDefault(task) + 1;
     }
 }
 
 /// <summary>The tasks of one dependency.</summary>
-/// <param name="Service">null: there is none of that name</param>
+/// <param name="Service">null if no such service exists</param>
 internal sealed record Sources(Dependency Dependency, Service? Service)
 {
-    private static readonly List<ServiceTask> Nobody = [];
+    private static readonly List<ServiceTask> NoTasks = [];
 
-    /// <summary>Tasks of the group's service that one of these is to have: what comes on each, rounded up.</summary>
+    /// <summary>The fair share: the group's tasks per source, rounded up.</summary>
     public int MostSharers { get; init; }
 
-    /// <summary>Some of its tasks have no node yet.</summary>
+    /// <summary>Some of the service's tasks are still unassigned.</summary>
     public bool HasMoreToCome { get; init; }
 
     /// <summary>Tasks that can be shared, by the index of their node's candidate.</summary>
     public IReadOnlyDictionary<int, List<ServiceTask>> ByNode { get; init; } = new Dictionary<int, List<ServiceTask>>();
 
-    public List<ServiceTask> On(Candidate candidate) => ByNode.GetValueOrDefault(candidate.Index, Nobody);
+    public List<ServiceTask> On(Candidate candidate) => ByNode.GetValueOrDefault(candidate.Index, NoTasks);
 }

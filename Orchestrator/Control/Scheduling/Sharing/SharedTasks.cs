@@ -2,10 +2,9 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Sharing;
 
-/// <summary>Which tasks can be shared.</summary>
+/// <summary>Finds the tasks whose network or volumes other tasks share.</summary>
 internal static class SharedTasks
 {
-    /// <summary>What the group's tasks share, and where that is.</summary>
     public static GroupDependencies Of(
         SchedulingRequest request, StateSnapshot state, CandidateTable table, RunPlacements placed)
     {
@@ -20,7 +19,7 @@ internal static class SharedTasks
 
         Sources Find(Dependency dependency)
         {
-            if (state.In(request.Spec.Namespace).ServiceMeant(dependency.Service) is not { } service)
+            if (state.In(request.Spec.Namespace).ResolveService(dependency.Service) is not { } service)
                 return new Sources(dependency, null);
             return new Sources(dependency, service)
             {
@@ -34,13 +33,13 @@ internal static class SharedTasks
         int MostSharers(Service of)
         {
             var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
-            var sharers = Math.Max(replicas, (ulong)own.Length + 1); // who explains asks about one more than is wanted
+            var sharers = Math.Max(replicas, (ulong)own.Length + 1); // explain simulates one extra task
             return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(of)));
         }
     }
 
-    /// <summary>The services that these depend on, and those that those depend on, and so on.</summary>
-    public static IReadOnlySet<ServiceId> WithAllThatTheyNeed(
+    /// <summary>The given services and their transitive dependencies.</summary>
+    public static IReadOnlySet<ServiceId> WithDependencies(
         IEnumerable<Dependency> dependencies, IEnumerable<ServiceId> services, StateSnapshot state)
     {
         var all = new HashSet<ServiceId>();
@@ -52,10 +51,10 @@ internal static class SharedTasks
         return all;
 
         IEnumerable<ServiceId> Named(IEnumerable<Dependency> those) =>
-            those.Select(each => state.ServiceMeant(each.Service)?.Id).OfType<ServiceId>();
+            those.Select(each => state.ResolveService(each.Service)?.Id).OfType<ServiceId>();
     }
 
-    /// <summary>Tasks that go when this one goes: those that share it, those that share those, and so on.</summary>
+    /// <summary>The task's transitive sharers, which stop when it stops.</summary>
     public static IReadOnlyCollection<ServiceTask> FollowersOf(ServiceTask task, StateSnapshot state)
     {
         if (state.SharersOf(task.Id).Count == 0)
@@ -69,11 +68,11 @@ internal static class SharedTasks
         return all.Values;
     }
 
-    /// <summary>It runs, or will, and is not told to go at once.</summary>
+    /// <summary>The task is assigned or running, and is not being evicted immediately.</summary>
     public static bool IsStaying(ServiceTask task) => task is { NodeId: not null, Desired: <= TaskState.Complete }
         && task.Status.State.HoldsResources() && task.Eviction is null or { Gentle: true };
 
-    /// <summary>What the task shares is still beside it.</summary>
+    /// <summary>Whether the shared task is still active on the sharer's node.</summary>
     public static bool IsThere(ServiceTask? shared, ServiceTask sharer) =>
         shared is not null && shared.NodeId == sharer.NodeId && IsStaying(shared);
 

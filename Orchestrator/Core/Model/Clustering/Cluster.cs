@@ -25,7 +25,7 @@ public sealed record Cluster : IStoreObject
 
     [Key(6)] public string ManagerToken { get; init; } = "";
 
-    /// <summary>The highest number that a network got.</summary>
+    /// <summary>The highest network number allocated so far.</summary>
     [Key(7)] public int LastNetwork { get; init; }
 
     /// <summary>Null unless a CA rotation is in progress.</summary>
@@ -57,7 +57,7 @@ public sealed record Cluster : IStoreObject
 }
 
 /// <summary>
-/// Settings of the cluster. The swarm-mode ones without effect here are kept so that clients read back what they wrote.
+/// Cluster settings. Swarm mode settings that have no effect here are stored so that clients can read them back.
 /// </summary>
 [MessagePackObject]
 public sealed record ClusterSpec
@@ -76,15 +76,13 @@ public sealed record ClusterSpec
 
     [Key(6)] public SchedulingStrategy Strategy { get; init; }
 
-    /// <summary>
-    /// Share of a node's CPU and memory that may be promised beyond what it has: 0.1 = one tenth more.
-    /// </summary>
+    /// <summary>The fraction by which a node's CPU and memory may be overcommitted: 0.1 = 10% more.</summary>
     [Key(7)] public double Overcommit { get; init; }
 
-    /// <summary>Subnets of networks are taken from here; empty = <see cref="Defaults.AddressPools"/>.</summary>
+    /// <summary>The pools for network subnets; empty = <see cref="Defaults.AddressPools"/>.</summary>
     [Key(8)] public ImmutableArray<string> AddressPools { get; init; } = [];
 
-    /// <summary>Prefix of such a subnet.</summary>
+    /// <summary>The prefix length of subnets allocated from the pools.</summary>
     [Key(9)] public int SubnetSize { get; init; } = Defaults.SubnetSize;
 
     /// <summary>UDP port of the traffic between nodes.</summary>

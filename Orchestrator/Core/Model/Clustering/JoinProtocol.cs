@@ -12,7 +12,7 @@ public static class ClusterPaths
 {
     public const string BodyType = "application/x-msgpack";
 
-    /// <summary>Header of a 503: <c>ip:port</c> of the manager that leads, when it is known.</summary>
+    /// <summary>A header of 503 responses: the leader's <c>ip:port</c>, if known.</summary>
     public const string LeaderHeader = "swarmnet-leader";
 
     /// <summary>GET, no certificate: PEM of the cluster's root certificate.</summary>
@@ -27,10 +27,10 @@ public static class ClusterPaths
     /// <summary>POST: <see cref="RenewRequest"/> → <see cref="JoinResponse"/>.</summary>
     public const string Renew = "/swarmnet/v1/renew";
 
-    /// <summary>POST, empty bodies: the node leaves on purpose.</summary>
+    /// <summary>POST, empty bodies: the node leaves the cluster.</summary>
     public const string Leave = "/swarmnet/v1/leave";
 
-    /// <summary>POST, empty bodies: the host could not become what it joined as; its node is forgotten.</summary>
+    /// <summary>POST, empty bodies: the host could not complete its join, so its node is removed.</summary>
     public const string Withdraw = "/swarmnet/v1/withdraw";
 
     /// <summary>POST: <see cref="AttachRequest"/> → <see cref="AssignedNetwork"/>.</summary>
@@ -61,8 +61,8 @@ public static class ClusterPaths
     public const string Streams = "/swarmnet/v1/streams";
 
     /// <summary>
-    /// GET with <see cref="AfterTerm"/>, on any manager: answered with a <see cref="LeaderNotice"/> as soon as that
-    /// manager knows a leader of a later term, which may be never.
+    /// GET with <see cref="AfterTerm"/>, on any manager: a long poll that returns a <see cref="LeaderNotice"/> once the
+    /// manager knows a leader of a later term. It may never return.
     /// </summary>
     public const string Leader = "/swarmnet/v1/leader";
 
@@ -70,7 +70,7 @@ public static class ClusterPaths
     public const string AfterTerm = "after";
 }
 
-/// <summary>Who leads, as one manager knows.</summary>
+/// <summary>The current leader, as known to one manager.</summary>
 [MessagePackObject]
 public sealed record LeaderNotice
 {
@@ -80,7 +80,7 @@ public sealed record LeaderNotice
     [Key(1)] public string Address { get; init; } = "";
 }
 
-/// <summary>A host asks to become a node. The token decides its role.</summary>
+/// <summary>A host's request to join the cluster. The token determines its role.</summary>
 [MessagePackObject]
 public sealed record JoinRequest
 {
@@ -100,7 +100,7 @@ public sealed record JoinRequest
     /// </summary>
     [Key(4)] public string IdempotencyKey { get; init; } = "";
 
-    /// <summary>Set by a worker that wants to be the same node again. Older managers ignore it.</summary>
+    /// <summary>Set by a worker that wants to keep its former node identity. Older managers ignore it.</summary>
     [Key(5)] public FormerIdentity? Former { get; init; }
 }
 
@@ -111,14 +111,14 @@ public sealed record FormerIdentity
     /// <summary>PEM.</summary>
     [Key(0)] public string Certificate { get; init; } = "";
 
-    /// <summary>Of the <see cref="JoinRequest.CertificateRequest"/>, by the certificate's key.</summary>
+    /// <summary>Signs the <see cref="JoinRequest.CertificateRequest"/> with the certificate's key.</summary>
     [Key(1)] public ReadOnlyMemory<byte> Signature { get; init; }
 
     /// <summary>The host has not left the cluster, so it cannot become another node.</summary>
     [Key(2)] public bool IsRequired { get; init; }
 }
 
-/// <summary>The answer to a join and to a renewal.</summary>
+/// <summary>The response to a join or a renewal.</summary>
 [MessagePackObject]
 public sealed record JoinResponse
 {
@@ -130,7 +130,7 @@ public sealed record JoinResponse
     [Key(2)] public string Certificate { get; init; } = "";
 }
 
-/// <summary>A node asks for its next certificate; the one it connects with says who it is.</summary>
+/// <summary>A certificate renewal. The connection's client certificate identifies the node.</summary>
 [MessagePackObject]
 public sealed record RenewRequest
 {
@@ -138,7 +138,7 @@ public sealed record RenewRequest
     [Key(0)] public string CertificateRequest { get; init; } = "";
 }
 
-/// <summary>Longest frames of the agent protocol, in bytes. What breaks a limit ends the stream.</summary>
+/// <summary>Maximum frame sizes of the agent protocol, in bytes. A larger frame ends the stream.</summary>
 public static class FrameLimits
 {
     /// <summary>An <see cref="AgentMessage"/>: a report with more updates is sent as several.</summary>
@@ -147,7 +147,7 @@ public static class FrameLimits
     /// <summary>A <see cref="ManagerMessage"/>: a complete set holds every task of the node.</summary>
     public const int FromManager = 64 * 1024 * 1024;
 
-    /// <summary>A <see cref="LogMessage"/>: a line of 64 KiB of text and what comes with it.</summary>
+    /// <summary>A <see cref="LogMessage"/>: a line of 64 KiB and its metadata.</summary>
     public const int Log = 72 * 1024;
 
     /// <summary>A <see cref="StreamRequest"/> or <see cref="StreamResponse"/>: about 35,000 task ids.</summary>

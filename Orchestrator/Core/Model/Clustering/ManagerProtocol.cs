@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// A manager asks the one that leads, which alone has the agents' sessions, for logs. The answer ends with
-/// <see cref="LogEnd"/>, or has broken off.
+/// A manager's request for logs to the leader, which holds all agent sessions. A response that does not end with
+/// <see cref="LogEnd"/> was interrupted.
 /// </summary>
 [MessagePackObject]
 public sealed record TaskLogsRequest

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>The engine that runs tasks here and the host below it. What is not known stays empty.</summary>
+/// <summary>Describes the local engine and its host. Unknown values stay empty.</summary>
 public sealed record LocalEngine
 {
     public string Id { get; init; } = "";
@@ -10,7 +10,7 @@ public sealed record LocalEngine
     /// <summary>Version of swarmnet.</summary>
     public string DaemonVersion { get; init; } = "";
 
-    /// <summary>Name and version of the runtime below, <c>docker 28.2.2</c> or <c>process</c>.</summary>
+    /// <summary>Name and version of the underlying runtime: <c>docker 28.2.2</c> or <c>process</c>.</summary>
     public string Runtime { get; init; } = "";
 
     public string RuntimeVersion { get; init; } = "";

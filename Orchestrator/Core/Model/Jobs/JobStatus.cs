@@ -2,24 +2,24 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What became of a job so far.</summary>
+/// <summary>A job's runs and schedule progress.</summary>
 [MessagePackObject]
 public sealed record JobStatus
 {
-    /// <summary>Runs under way, and the last ones that ended; oldest first.</summary>
+    /// <summary>Active and recently finished runs, oldest first.</summary>
     [Key(0)] public ImmutableArray<JobRun> Runs { get; init; } = [];
 
-    /// <summary>Every moment of the schedule up to this one has had its run, or was left out on purpose.</summary>
+    /// <summary>All scheduled times up to this one have been run or deliberately skipped.</summary>
     [Key(1)] public DateTimeOffset? ScheduledUpTo { get; init; }
 
-    /// <summary>Number of the newest run, kept or not; 0 before the first.</summary>
+    /// <summary>The number of the newest run, even if pruned; 0 before the first.</summary>
     [Key(2)] public ulong LastRun { get; init; }
 
-    /// <summary>Null before the first run, and when it is not kept any more.</summary>
+    /// <summary>Null before the first run, and after all runs were pruned.</summary>
     public JobRun? Newest => Runs.IsEmpty ? null : Runs[^1];
 }
 
-/// <summary>A job's tasks from its start to their end.</summary>
+/// <summary>One execution of a job.</summary>
 [MessagePackObject]
 public sealed record JobRun
 {
@@ -31,15 +31,15 @@ public sealed record JobRun
 
     [Key(2)] public DateTimeOffset StartedAt { get; init; }
 
-    /// <summary>Null while it goes on.</summary>
+    /// <summary>Null while the run is active.</summary>
     [Key(3)] public DateTimeOffset? EndedAt { get; init; }
 
     [Key(4)] public JobOutcome Outcome { get; init; }
 
-    /// <summary>Why it ended like that; empty when all is well.</summary>
+    /// <summary>The reason for the outcome; empty on success.</summary>
     [Key(5)] public string Message { get; init; } = "";
 
-    /// <summary>The moment of the schedule that it is for; null when somebody asked for it.</summary>
+    /// <summary>The scheduled time; null for a manually started run.</summary>
     [Key(6)] public DateTimeOffset? DueAt { get; init; }
 
     public bool IsOpen => EndedAt is null;
@@ -47,11 +47,11 @@ public sealed record JobRun
 
 public enum JobOutcome
 {
-    /// <summary>It goes on.</summary>
+    /// <summary>The run is active.</summary>
     Open = 0,
     Complete = 1,
     Failed = 2,
 
-    /// <summary>Something newer took its place.</summary>
+    /// <summary>A newer run replaced it.</summary>
     Stopped = 3,
 }

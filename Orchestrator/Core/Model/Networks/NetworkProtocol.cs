@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// What a node must know to carry the traffic of its tasks and of published ports: all of it (<see cref="Complete"/>),
-/// or what changed against the set numbered <see cref="AppliesTo"/>. Told to agents that answer with a
+/// The state that a node needs to route task traffic and published ports: a full set (<see cref="Complete"/>), or a
+/// delta against the set numbered <see cref="AppliesTo"/>. Sent to agents that respond with a
 /// <see cref="NetworkReceipt"/>.
 /// </summary>
 [MessagePackObject]
@@ -17,7 +17,7 @@ public sealed record NetworkSet : ManagerMessage
 
     [Key(2)] public ulong ResultsIn { get; init; }
 
-    /// <summary>The number of the node that is told this.</summary>
+    /// <summary>The number of the receiving node.</summary>
     [Key(3)] public int Self { get; init; }
 
     /// <summary>UDP port of the traffic between nodes.</summary>
@@ -48,13 +48,13 @@ public sealed record NetworkSet : ManagerMessage
 
     [Key(14)] public ImmutableArray<ServedCertificate> Certificates { get; init; } = [];
 
-    /// <summary>Their hosts.</summary>
+    /// <summary>The hosts of removed certificates.</summary>
     [Key(15)] public ImmutableArray<string> GoneCertificates { get; init; } = [];
 
     /// <summary>Service names on these networks. Older agents skip them.</summary>
     [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
 
-    /// <summary>Their ids.</summary>
+    /// <summary>The IDs of removed service names.</summary>
     [Key(17)] public ImmutableArray<string> GoneNames { get; init; } = [];
 
     public bool IsEmpty => Nodes.IsEmpty && Networks.IsEmpty && Services.IsEmpty && Tasks.IsEmpty
@@ -62,21 +62,21 @@ public sealed record NetworkSet : ManagerMessage
         && Proxy is null && Certificates.IsEmpty && GoneCertificates.IsEmpty && Names.IsEmpty && GoneNames.IsEmpty;
 }
 
-/// <summary>A node as the others send to it.</summary>
+/// <summary>A node as a peer on the data path.</summary>
 [MessagePackObject]
 public sealed record RoutedNode
 {
-    /// <summary>1 to <see cref="Defaults.MostNodeNumbers"/></summary>
+    /// <summary>1 to <see cref="Defaults.MaxNodeNumber"/></summary>
     [Key(0)] public required int Number { get; init; }
 
-    /// <summary>IP address that takes the traffic between nodes.</summary>
+    /// <summary>The IP address for traffic between nodes.</summary>
     [Key(1)] public string Address { get; init; } = "";
 
-    /// <summary>Of WireGuard; empty for a node that cannot encrypt.</summary>
+    /// <summary>The WireGuard key; empty for a node that cannot encrypt.</summary>
     [Key(2)] public string PublicKey { get; init; } = "";
 }
 
-/// <summary>A network as a node carries it.</summary>
+/// <summary>A network's configuration for a node.</summary>
 [MessagePackObject]
 public sealed record RoutedNetwork
 {
@@ -96,14 +96,14 @@ public sealed record RoutedNetwork
 
     [Key(7)] public bool Internal { get; init; }
 
-    /// <summary>Tasks that share nothing but that they publish ports: they neither see nor name each other.</summary>
+    /// <summary>Only for published ports: its tasks can neither reach nor resolve each other.</summary>
     [Key(8)] public bool Ingress { get; init; }
 
     [Key(9)] public bool Attachable { get; init; }
 
     [Key(10)] public bool Encrypted { get; init; }
 
-    /// <summary>Of the engine's driver, for a network that is not ours to carry; empty for overlay networks.</summary>
+    /// <summary>The engine's driver for an engine-managed network; empty for overlay networks.</summary>
     [Key(11)] public string ForeignDriver { get; init; } = "";
 
     [Key(12)] public string ConfigFrom { get; init; } = "";
@@ -111,7 +111,7 @@ public sealed record RoutedNetwork
     [Key(13)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
 
     /// <summary>
-    /// Names stand for IPv4 addresses only: nobody asked for IPv6, which is there for clients of published ports.
+    /// DNS returns only IPv4 addresses. IPv6 was not requested, and exists only for clients of published ports.
     /// </summary>
     [Key(14)] public bool HidesIpv6 { get; init; }
 
@@ -129,8 +129,8 @@ public sealed record RoutedNetwork
 }
 
 /// <summary>
-/// A service as nodes balance and name it. Rows are the same for all nodes: what they say of networks that a node does
-/// not carry concerns it by published ports only.
+/// A service's load balancing and DNS data. All nodes get the same rows. For networks that a node is not on, it uses
+/// them only for published ports.
 /// </summary>
 [MessagePackObject]
 public sealed record RoutedService
@@ -139,13 +139,13 @@ public sealed record RoutedService
 
     [Key(1)] public string Name { get; init; } = "";
 
-    /// <summary>What comes to its published ports goes to the first address of each task.</summary>
+    /// <summary>Traffic to published ports goes to each task's first address.</summary>
     [Key(2)] public ImmutableArray<RoutedEndpoint> Endpoints { get; init; } = [];
 
-    /// <summary>Published on every node, each with its number.</summary>
+    /// <summary>The ingress ports, with their assigned numbers.</summary>
     [Key(3)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
-    /// <summary>A client stays at its task.</summary>
+    /// <summary>Session affinity: a client's connections go to the same task.</summary>
     [Key(4)] public bool BySource { get; init; }
 
     /// <summary>Its tasks search the networks of this stack first; empty outside of stacks.</summary>
@@ -168,7 +168,7 @@ public sealed record RoutedService
     /// <summary>The task that <see cref="RoutedEndpoint.PrimaryAddress"/> leads to; null if there is none.</summary>
     [Key(11)] public TaskId? Primary { get; init; }
 
-    /// <summary>It has one replica, to which the service's names mean itself.</summary>
+    /// <summary>The service has one replica, for which the service's names resolve to itself.</summary>
     [Key(12)] public bool IsSingle { get; init; }
 
     /// <summary>No task serves, and peers reach this one, which is starting; null if they reach none.</summary>
@@ -202,7 +202,7 @@ public sealed record RoutedEndpoint
 {
     [Key(0)] public required NetworkId Network { get; init; }
 
-    /// <summary>Virtual address; empty where names stand for the tasks themselves.</summary>
+    /// <summary>The virtual IP; empty with DNS round robin.</summary>
     [Key(1)] public string Address { get; init; } = "";
 
     [Key(2)] public string Address6 { get; init; } = "";
@@ -213,13 +213,13 @@ public sealed record RoutedEndpoint
     [Key(4)] public NetworkAddress? PrimaryAddress { get; init; }
 }
 
-/// <summary>A task, or a container that joined a network, as others reach it.</summary>
+/// <summary>The routing data of a task or an attached container.</summary>
 [MessagePackObject]
 public sealed record RoutedTask
 {
     [Key(0)] public required TaskId Id { get; init; }
 
-    /// <summary>Empty for a container that is no task.</summary>
+    /// <summary>Empty for an attached container.</summary>
     [Key(1)] public ServiceId Service { get; init; } = new("");
 
     /// <summary><c>web.1</c></summary>
@@ -230,18 +230,18 @@ public sealed record RoutedTask
 
     [Key(4)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
-    /// <summary>It runs, is healthy, is to stay, and its node is not lost: new connections may go to it.</summary>
+    /// <summary>May get new connections: it is running, healthy, not stopping, and its node is not lost.</summary>
     [Key(5)] public bool Serves { get; init; }
 
     /// <summary>
-    /// Published ports of its service that lead to another target at this task than the service says; 0: to none.
+    /// Overrides the target of the service's published ports for this task. A target of 0 means none.
     /// </summary>
     [Key(6)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
     /// <summary>More DNS names: short container id, host name, and an attached container's aliases.</summary>
     [Key(7)] public ImmutableArray<string> Aliases { get; init; } = [];
 
-    /// <summary>It is to run now, whether it is ready or not.</summary>
+    /// <summary>The task is desired to run, whether or not it is ready.</summary>
     [Key(8)] public bool IsWanted { get; init; }
 
     /// <summary>Its own upstream DNS servers.</summary>
@@ -250,7 +250,7 @@ public sealed record RoutedTask
     /// <summary>It is also on a network of another driver, whose names the engine resolves.</summary>
     [Key(10)] public bool HasEngineNetwork { get; init; }
 
-    /// <summary>Of its service. An attached container has none, and counts as part of its network's.</summary>
+    /// <summary>The service's namespace. An attached container has none, and uses its network's.</summary>
     [Key(11)] public string Namespace { get; init; } = "";
 
     /// <summary>The inferred target of routes that name no port; 0 if it is unknown or not needed.</summary>
@@ -275,20 +275,20 @@ public sealed record RoutedTask
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);
 }
 
-/// <summary>All that a <see cref="NetworkSet"/> and those before it said is in force on the node.</summary>
+/// <summary>Acknowledges that the node has applied a <see cref="NetworkSet"/> and all earlier ones.</summary>
 [MessagePackObject]
 public sealed record NetworkReceipt : AgentMessage
 {
     [Key(0)] public ulong Number { get; init; }
 }
 
-/// <summary>A network that a task joins, with all that its node needs for that.</summary>
+/// <summary>A task's network attachment, with all the data that its node needs.</summary>
 [MessagePackObject]
 public sealed record AssignedNetwork
 {
     [Key(0)] public required RoutedNetwork Network { get; init; }
 
-    /// <summary>Empty on a network whose addresses the engine gives.</summary>
+    /// <summary>Empty if the engine assigns the network's addresses.</summary>
     [Key(1)] public string Address { get; init; } = "";
 
     [Key(2)] public string Address6 { get; init; } = "";
@@ -298,13 +298,13 @@ public sealed record AssignedNetwork
     [Key(4)] public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
 }
 
-/// <summary>A container that is no task wants to join an attachable network of its node.</summary>
+/// <summary>Requests to attach a standalone container to an attachable network.</summary>
 [MessagePackObject]
 public sealed record AttachRequest
 {
     [Key(0)] public required NetworkId Network { get; init; }
 
-    /// <summary>The engine's id of the container's end of the network.</summary>
+    /// <summary>The engine's ID of the container's network endpoint.</summary>
     [Key(1)] public string Endpoint { get; init; } = "";
 
     /// <summary>
@@ -313,27 +313,27 @@ public sealed record AttachRequest
     [Key(2)] public ImmutableArray<string> Names { get; init; } = [];
 }
 
-/// <summary>It has left.</summary>
+/// <summary>Reports that an attached container has left its network.</summary>
 [MessagePackObject]
 public sealed record DetachRequest
 {
     [Key(0)] public string Endpoint { get; init; } = "";
 }
 
-/// <summary>What a node says of the networks that it can give tasks.</summary>
+/// <summary>The networking status that a node reports.</summary>
 [MessagePackObject]
 public sealed record NodeNetworking
 {
-    /// <summary>Why it can give none now, and what to do; empty when it can.</summary>
+    /// <summary>Why networking is unavailable, with a remedy; empty if it works.</summary>
     [Key(0)] public string Error { get; init; } = "";
 
     /// <summary>IP address for the traffic between nodes; empty: the one that the managers see.</summary>
     [Key(1)] public string DataAddress { get; init; } = "";
 
-    /// <summary>Of WireGuard; empty: it cannot encrypt.</summary>
+    /// <summary>The WireGuard key; empty if the node cannot encrypt.</summary>
     [Key(2)] public string PublicKey { get; init; } = "";
 
-    /// <summary>Published ports that lead to no task there, each with why: <c>tcp/80 nginx (812)</c> has it.</summary>
+    /// <summary>Published ports that another process holds, each with its holder: <c>tcp/80 nginx (812)</c>.</summary>
     [Key(3)] public ImmutableArray<string> TakenPorts { get; init; } = [];
 
     /// <summary>IPv4 prefixes that the host has routes or addresses in, without default routes.</summary>

@@ -12,17 +12,17 @@ public sealed record SwarmNetwork : IStoreObject, INamespaced
 
     [Key(2)] public required NetworkSpec Spec { get; init; }
 
-    /// <summary>1, 2, …: names it in the rules of the nodes; never given twice.</summary>
+    /// <summary>1, 2, …: identifies the network in the nodes' rules. Never reused.</summary>
     [Key(3)] public int Number { get; init; }
 
-    /// <summary><c>10.0.1.0/24</c>; shares no address with that of another network. Empty: not ours to give.</summary>
+    /// <summary><c>10.0.1.0/24</c>; overlaps no other network. Empty if the engine assigns addresses.</summary>
     [Key(4)] public string Subnet { get; init; } = "";
 
     /// <summary>An address of the subnet that no task gets.</summary>
     [Key(5)] public string Gateway { get; init; } = "";
 
     /// <summary>
-    /// Every overlay network has one, so that published ports answer over IPv6; see <see cref="NetworkSpec.Ipv6"/>.
+    /// Every overlay network has one, so that published ports work over IPv6; see <see cref="NetworkSpec.Ipv6"/>.
     /// </summary>
     [Key(6)] public string Subnet6 { get; init; } = "";
 
@@ -53,38 +53,37 @@ public sealed record NetworkSpec
     /// <summary>The only driver whose networks span the nodes.</summary>
     public const string Overlay = "overlay";
 
-    /// <summary>Its traffic may leave a host only encrypted, unless the value is <c>false</c>.</summary>
+    /// <summary>The option that encrypts traffic between hosts, unless its value is <c>false</c>.</summary>
     public const string Encryption = "encrypted";
 
     [Key(0)] public required string Name { get; init; }
 
     [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
 
-    /// <summary>Another one than <see cref="Overlay"/> is the engine's of each node, see <see cref="ConfigFrom"/>.
+    /// <summary>Drivers other than <see cref="Overlay"/> belong to each node's engine; see <see cref="ConfigFrom"/>.
     /// </summary>
     [Key(2)] public string Driver { get; init; } = Overlay;
 
     [Key(3)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
 
-    /// <summary>Its tasks reach nothing outside; published ports still reach them.</summary>
+    /// <summary>Tasks have no outbound access. Published ports still reach them.</summary>
     [Key(4)] public bool Internal { get; init; }
 
-    /// <summary>Containers that are no tasks may join it.</summary>
+    /// <summary>Standalone containers may join the network.</summary>
     [Key(5)] public bool Attachable { get; init; }
 
-    /// <summary>The network of tasks that publish ports and name no network; one at most.</summary>
+    /// <summary>The network for tasks that publish ports and specify no network. At most one exists.</summary>
     [Key(6)] public bool Ingress { get; init; }
 
-    /// <summary>Names stand for IPv6 addresses too, and people see them.</summary>
+    /// <summary>DNS also returns IPv6 addresses, and they are shown to users.</summary>
     [Key(7)] public bool Ipv6 { get; init; }
 
-    /// <summary>What was asked for; the subnets that it got are the network's.</summary>
+    /// <summary>The requested pools. The allocated subnets are stored on the network.</summary>
     [Key(8)] public ImmutableArray<AddressPool> Pools { get; init; } = [];
 
     /// <summary>Name of a network of each node's engine that holds the settings; empty for overlay networks.</summary>
     [Key(9)] public string ConfigFrom { get; init; } = "";
 
-    /// <summary>Its traffic may leave a host only encrypted.</summary>
     public bool IsEncrypted => Driver == Overlay
         && Options.TryGetValue(Encryption, out var value) && !value.Equals("false", StringComparison.OrdinalIgnoreCase);
 }
@@ -101,7 +100,7 @@ public sealed record AddressPool
 
     [Key(2)] public string Gateway { get; init; } = "";
 
-    /// <summary>Addresses of the subnet that are others' already, by a name for each: nobody gets them.</summary>
+    /// <summary>Auxiliary addresses by name. They are never assigned.</summary>
     [Key(3)] public ImmutableSortedDictionary<string, string> Reserved { get; init; } = StringMap.Empty;
 }
 
@@ -114,13 +113,13 @@ public sealed record NetworkAttachment
     /// </summary>
     [Key(0)] public required string Network { get; init; }
 
-    /// <summary>More names of the service there.</summary>
+    /// <summary>Additional DNS names of the service on this network.</summary>
     [Key(1)] public ImmutableArray<string> Aliases { get; init; } = [];
 
     [Key(2)] public ImmutableSortedDictionary<string, string> DriverOptions { get; init; } = StringMap.Empty;
 }
 
-/// <summary>Networks that every node has, of its own.</summary>
+/// <summary>The predefined node-local networks.</summary>
 public static class NodeNetworks
 {
     public const string Host = "host";
@@ -142,11 +141,11 @@ public sealed record NetworkAddress
     [Key(2)] public string Address6 { get; init; } = "";
 }
 
-/// <summary>A container that an engine's user put on an attachable network; it is no task.</summary>
+/// <summary>A standalone container that a user attached to an attachable network.</summary>
 [MessagePackObject]
 public sealed record AttachedContainer : IStoreObject
 {
-    /// <summary>The id of its end of the network, as the engine has it.</summary>
+    /// <summary>The engine's ID of the container's network endpoint.</summary>
     [Key(0)] public required string Endpoint { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();

@@ -35,7 +35,7 @@ public static class Draining
             }
             : next;
 
-    /// <returns>what is wrong with the label; null when nothing is</returns>
+    /// <returns>an error message; null if the label is absent or valid</returns>
     public static string? ProblemOf(NodeSpec spec) =>
         spec.Labels.TryGetValue(LabelNames.DrainDeadline, out var text) && !DurationSyntax.TryParse(text, out _)
             ? $"label {LabelNames.DrainDeadline}: '{text}' is not a valid duration: "

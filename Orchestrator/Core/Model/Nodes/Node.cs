@@ -22,7 +22,7 @@ public sealed record Node : IStoreObject
     /// <summary>Where other nodes reach this manager, <c>ip:port</c>; empty for a worker.</summary>
     [Key(5)] public string ManagerAddress { get; init; } = "";
 
-    /// <summary>1, 2, …: its place in the networks, the lowest that was free; 0 until it has one.</summary>
+    /// <summary>1, 2, …: identifies the node in networks. The lowest free number; 0 until assigned.</summary>
     [Key(6)] public int Number { get; init; }
 
     /// <summary>Null until an agent that can follow a CA rotation has connected.</summary>
@@ -39,7 +39,7 @@ public sealed record Node : IStoreObject
     /// <summary>Its daemon has a session with the leader, or had one a moment ago.</summary>
     public bool IsReady => Status.State == NodeState.Ready;
 
-    /// <summary>What ran on it counts as lost.</summary>
+    /// <summary>The node's tasks count as lost.</summary>
     public bool IsDown => Status.State == NodeState.Down;
 
     /// <summary>It may be given new tasks.</summary>
@@ -67,7 +67,7 @@ public enum Availability
     Drain = 2,
 }
 
-/// <summary>What the operators want of a node.</summary>
+/// <summary>The node settings that operators control.</summary>
 [MessagePackObject]
 public sealed record NodeSpec
 {
@@ -81,7 +81,7 @@ public sealed record NodeSpec
     [Key(3)] public Availability Availability { get; init; }
 }
 
-/// <summary>What a node says of itself.</summary>
+/// <summary>The properties that a node reports about itself.</summary>
 [MessagePackObject]
 public sealed record NodeDescription
 {
@@ -115,35 +115,35 @@ public sealed record NodeDescription
     /// <summary>Images that are present: ids, and references with and without their tags.</summary>
     [Key(9)] public ImmutableArray<string> Images { get; init; } = [];
 
-    /// <summary>Of <see cref="Resources"/>: kept back for the host itself, by its administrator.</summary>
+    /// <summary>The part of <see cref="Resources"/> that the administrator reserves for the host itself.</summary>
     [Key(10)] public NodeResources Reserved { get; init; } = new();
 
-    /// <summary>null: a version of swarmnet that knows no networks.</summary>
+    /// <summary>Null if the node's version of swarmnet does not support networks.</summary>
     [Key(11)] public NodeNetworking? Networking { get; init; }
 
-    /// <summary>Of its version of swarmnet.</summary>
+    /// <summary>The features that the node's version of swarmnet supports.</summary>
     [Key(12)] public AgentAbilities Abilities { get; init; }
 
     /// <summary>Null if there is nothing to report.</summary>
     [Key(13)] public VolumeInventory? Volumes { get; init; }
 
-    /// <summary>Else the images of its tasks are programs of the host.</summary>
+    /// <summary>If false, a task's image is the path of a program on the host.</summary>
     public bool RunsImages => Runtime == "docker";
 }
 
-/// <summary>What tasks may ask for that not every version of swarmnet on their node understands.</summary>
+/// <summary>Features that tasks may require and that not every agent version supports.</summary>
 [Flags]
 public enum AgentAbilities
 {
     None = 0,
 
-    /// <summary>It knows a service's <see cref="PullPolicy"/>; else it pulls what is missing.</summary>
+    /// <summary>It applies a service's <see cref="PullPolicy"/>; otherwise it pulls only missing images.</summary>
     PullPolicies = 1,
 
-    /// <summary>It gives its tasks secrets and configs; else they would start without them.</summary>
+    /// <summary>It provides secrets and configs; otherwise tasks would start without them.</summary>
     TaskFiles = 2,
 
-    /// <summary>It fills in templates with conditions; else such a task fails.</summary>
+    /// <summary>It expands templates with conditions; otherwise such a task fails.</summary>
     Conditions = 4,
 
     /// <summary>It runs probes and fences exclusive tasks. Released together with <see cref="Conditions"/>.</summary>
@@ -228,7 +228,7 @@ public sealed record NodeStatus
 
     [Key(1)] public string Message { get; init; } = "";
 
-    /// <summary>IP address the manager sees the node under.</summary>
+    /// <summary>The node's IP address as seen by the manager.</summary>
     [Key(2)] public string Address { get; init; } = "";
 
     /// <summary>When the state was last changed.</summary>

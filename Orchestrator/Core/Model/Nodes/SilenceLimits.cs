@@ -3,27 +3,24 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// How long a node may be silent: labels of the cluster say it, so that managers of earlier versions keep them.
-/// </summary>
-/// <param name="Heartbeat">nodes give a sign of life so often</param>
-/// <param name="Suspect">from then on it gets no new tasks</param>
-/// <param name="Down">from then on it counts as lost</param>
+/// <summary>Heartbeat timeouts. They are stored as cluster labels, so that older managers preserve them.</summary>
+/// <param name="Heartbeat">the heartbeat period</param>
+/// <param name="Suspect">after this long without a heartbeat, a node gets no new tasks</param>
+/// <param name="Down">after this long without a heartbeat, a node is down</param>
 public readonly record struct SilenceLimits(TimeSpan Heartbeat, TimeSpan Suspect, TimeSpan Down)
 {
-    /// <summary>Below that a heartbeat that is a little late would make a suspect of its node.</summary>
-    private const double LeastSuspicion = 1.5;
+    /// <summary>In heartbeat periods. With less, a slightly late heartbeat would make its node suspect.</summary>
+    private const double MinSuspect = 1.5;
 
-    private const int LeastDown = 2;
+    private const int MinDown = 2;
 
     /// <summary>
-    /// More would be most of the leader's work while little happens: in larger clusters nodes give a sign of life less
-    /// often than the settings say.
+    /// More heartbeats would dominate an idle leader's work, so large clusters use a longer period than configured.
     /// </summary>
-    private const int MostHeartbeatsPerSecond = 250;
+    private const int MaxHeartbeatsPerSecond = 250;
 
-    /// <param name="spec">null: the cluster has no settings yet</param>
-    /// <param name="nodes">of the cluster; where they slow the heartbeat down, all limits grow with it</param>
+    /// <param name="spec">null if the cluster has no settings yet</param>
+    /// <param name="nodes">the cluster's size; if it lengthens the period, all timeouts grow in proportion</param>
     public static SilenceLimits Of(ClusterSpec? spec, int nodes)
     {
         spec ??= new ClusterSpec();
@@ -36,32 +33,32 @@ public readonly record struct SilenceLimits(TimeSpan Heartbeat, TimeSpan Suspect
     }
 
     /// <summary>
-    /// In whole seconds where it is slower, so that it changes seldom while a cluster grows. One node less never halves
-    /// it: for less than half of what an agent knew it has to open another session.
+    /// A lengthened period is rounded up to whole seconds, so that it rarely changes as a cluster grows. Removing one
+    /// node never halves it; below half of its known period, an agent has to open a new session.
     /// </summary>
-    /// <param name="wanted">by the settings</param>
+    /// <param name="wanted">the configured period</param>
     public static TimeSpan HeartbeatOf(TimeSpan wanted, int nodes)
     {
-        if (nodes <= MostHeartbeatsPerSecond * wanted.TotalSeconds)
+        if (nodes <= MaxHeartbeatsPerSecond * wanted.TotalSeconds)
             return wanted;
-        return TimeSpan.FromSeconds(Math.Ceiling((double)nodes / MostHeartbeatsPerSecond));
+        return TimeSpan.FromSeconds(Math.Ceiling((double)nodes / MaxHeartbeatsPerSecond));
     }
 
-    /// <returns>what is wrong with the labels; null when nothing is</returns>
+    /// <returns>an error message; null if the labels are valid</returns>
     public static string? ProblemOf(ClusterSpec spec)
     {
         foreach (var label in (string[])[LabelNames.SuspectAfter, LabelNames.DownAfter])
             if (spec.Labels.TryGetValue(label, out var text) && !DurationSyntax.TryParse(text, out _))
                 return $"label {label}: '{text}' is not a valid duration: expected a value such as 3s";
         var (limits, beat) = (Of(spec, nodes: 0), Text(spec.HeartbeatPeriod));
-        if (spec.Labels.ContainsKey(LabelNames.DownAfter) && limits.Down < spec.HeartbeatPeriod * LeastDown)
+        if (spec.Labels.ContainsKey(LabelNames.DownAfter) && limits.Down < spec.HeartbeatPeriod * MinDown)
             return $"label {LabelNames.DownAfter}: {Text(limits.Down)} is too short, since nodes send a heartbeat "
-                + $"every {beat}: use at least {Text(spec.HeartbeatPeriod * LeastDown)}, or a shorter heartbeat period";
+                + $"every {beat}: use at least {Text(spec.HeartbeatPeriod * MinDown)}, or a shorter heartbeat period";
         if (!spec.Labels.ContainsKey(LabelNames.SuspectAfter))
             return null;
-        if (limits.Suspect < spec.HeartbeatPeriod * LeastSuspicion)
+        if (limits.Suspect < spec.HeartbeatPeriod * MinSuspect)
             return $"label {LabelNames.SuspectAfter}: {Text(limits.Suspect)} is too short, since nodes send a "
-                + $"heartbeat every {beat}: use at least {Text(spec.HeartbeatPeriod * LeastSuspicion)}, or a shorter "
+                + $"heartbeat every {beat}: use at least {Text(spec.HeartbeatPeriod * MinSuspect)}, or a shorter "
                 + "heartbeat period";
         return limits.Suspect < limits.Down
             ? null

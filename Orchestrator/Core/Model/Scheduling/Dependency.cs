@@ -3,8 +3,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Another service whose tasks a service's own share something of: each runs beside one of them, for as long as that
-/// one lives.
+/// A service whose network or volumes this service's tasks share. Each task runs on the node of one of its tasks, and
+/// only as long as that task does.
 /// </summary>
 /// <param name="Service">name or id</param>
 public sealed record Dependency(string Service)
@@ -13,7 +13,7 @@ public sealed record Dependency(string Service)
 
     public bool Volumes { get; init; }
 
-    /// <summary>It may not write to the volumes.</summary>
+    /// <summary>The volumes are mounted read-only.</summary>
     public bool ReadOnly { get; init; }
 
     /// <summary><c>network and volumes</c></summary>
@@ -82,7 +82,7 @@ public static class Dependencies
         return new(sources, expected);
     }
 
-    /// <summary>Anything that a service can be called by.</summary>
+    /// <summary>A possible service name or ID.</summary>
     private static bool IsName(string text) =>
         text.Length > 0 && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 }

@@ -12,14 +12,14 @@ public sealed record Placement
     /// <summary>Keys to spread over, outermost first, <c>node.labels.zone</c>.</summary>
     [Key(1)] public ImmutableArray<string> Spread { get; init; } = [];
 
-    /// <summary>Most tasks of the service on one node; 0 = no limit.</summary>
+    /// <summary>0 = no limit.</summary>
     [Key(2)] public ulong MaxReplicasPerNode { get; init; }
 
     /// <summary>Platforms the image exists for; empty = any.</summary>
     [Key(3)] public ImmutableArray<Platform> Platforms { get; init; } = [];
 }
 
-/// <summary>An empty part matches everything. Names as Go has them, or as uname prints them (x86_64 = amd64).</summary>
+/// <summary>An empty field matches everything. Accepts Go and uname names (x86_64 = amd64).</summary>
 [MessagePackObject]
 public sealed record Platform
 {

@@ -24,7 +24,7 @@ public sealed record ResourceLimits
     [Key(2)] public long Pids { get; init; }
 }
 
-/// <summary>What a node has, or what a task sets aside there.</summary>
+/// <summary>A node's capacity, or a task's reservation.</summary>
 [MessagePackObject]
 public sealed record NodeResources
 {

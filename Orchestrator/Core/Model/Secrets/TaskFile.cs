@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// What tasks can get as a file. Its data never changes, so that tasks and revisions can point to it: other data is
-/// another file, which takes over the name.
+/// One version of a secret or config. Its data is immutable, so that tasks and revisions can reference it.
+/// Rotation creates a new version, which takes over the name.
 /// </summary>
 public abstract record TaskFile : IStoreObject, INamespaced
 {
@@ -21,10 +21,10 @@ public abstract record TaskFile : IStoreObject, INamespaced
     /// <summary>The data holds templates, which are filled in for each task.</summary>
     [Key(5)] public bool IsTemplate { get; init; }
 
-    /// <summary>1, 2, … among those that have had the name.</summary>
+    /// <summary>The version number, from 1, among the files with this name.</summary>
     [Key(6)] public ulong Number { get; init; } = 1;
 
-    /// <summary>Another one has the name now; this one is there for those that still use it.</summary>
+    /// <summary>A newer version has the name. This one is kept for its remaining users.</summary>
     [Key(7)] public bool IsReplaced { get; init; }
 
     [Key(8)] public string Namespace { get; init; } = "";
@@ -40,7 +40,7 @@ public abstract record TaskFile : IStoreObject, INamespaced
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>Nobody but tasks reads its data: no answer, event or message holds it.</summary>
+/// <summary>Only tasks can read the data. It appears in no API response, event or message.</summary>
 [MessagePackObject]
 public sealed record Secret : TaskFile;
 
@@ -55,12 +55,10 @@ public sealed record FileReference
 
     [Key(1)] public required string Name { get; init; }
 
-    /// <summary>
-    /// A path; where it is not absolute, secrets begin at <c>/run/secrets</c> and configs at <c>/</c>.
-    /// </summary>
+    /// <summary>A relative path starts at <c>/run/secrets</c> for secrets, and at <c>/</c> for configs.</summary>
     [Key(2)] public string Target { get; init; } = "";
 
-    /// <summary>Number of the owner; empty = 0, as the group's.</summary>
+    /// <summary>The owner's numeric UID. Empty means 0, also for the group.</summary>
     [Key(3)] public string User { get; init; } = "";
 
     [Key(4)] public string Group { get; init; } = "";
@@ -68,6 +66,6 @@ public sealed record FileReference
     /// <summary>File mode bits.</summary>
     [Key(5)] public uint Mode { get; init; }
 
-    /// <summary>It stays with this version; else the service follows to the next one.</summary>
+    /// <summary>Keeps this version. Otherwise a rotation updates the service to the new one.</summary>
     [Key(6)] public bool IsPinned { get; init; }
 }

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The container (or process) a task runs. Null and empty mean: as the image says.</summary>
+/// <summary>The container (or process) a task runs. Null and empty values inherit from the image.</summary>
 [MessagePackObject]
 public sealed record ContainerSpec
 {
@@ -69,11 +69,11 @@ public sealed record ContainerSpec
 
     [Key(27)] public SecurityProfiles? Profiles { get; init; }
 
-    /// <summary>It needs secrets or configs.</summary>
+    /// <summary>Whether the container references secrets or configs.</summary>
     public bool NamesFiles => !Secrets.IsEmpty || !Configs.IsEmpty;
 }
 
-/// <summary>Null and 0 mean: as the image says, else the engine's default.</summary>
+/// <summary>Null and 0 inherit the image's value, or else the engine's default.</summary>
 [MessagePackObject]
 public sealed record HealthCheck
 {

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>Engine labels that stand for what an engine says of itself: nobody can give them another meaning.</summary>
+/// <summary>Engine labels derived from the engine's own information. They cannot be overridden.</summary>
 public static class DerivedLabels
 {
     public const string StorageDriver = "storagedriver";

@@ -4,24 +4,24 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// A label of the service: of each slot one task runs at most, even when its node is cut off. A node that no leading
-/// manager answers stops such tasks by itself, and the managers replace them only after that.
+/// Exclusive services run at most one task per slot, even during a partition. A node that loses contact with the
+/// leader stops (fences) such tasks itself, and the managers replace them only afterwards.
 /// </summary>
 public static class Exclusiveness
 {
-    /// <summary>How long such a task runs on after the last question that a leading manager has answered.</summary>
+    /// <summary>How long an exclusive task keeps running after the last request that a leader responded to.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(10);
 
-    /// <summary>For a node that is busy when the time has come, beside the grace period of the stop.</summary>
+    /// <summary>Extra time, beyond the stop grace period, for a node that is busy when the lease expires.</summary>
     public static readonly TimeSpan Margin = TimeSpan.FromSeconds(5);
 
     /// <summary>Two tasks of a slot must never run at once, with or without a fence.</summary>
     public static bool IsOnePerSlot(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) || IsStatefulSet(spec);
 
-    /// <summary>The user has asked for the fence.</summary>
+    /// <summary>The user has explicitly requested fencing.</summary>
     public static bool IsRequested(ServiceSpec spec) => ServiceOptions.Exclusive.Of(spec) && !IsImplied(spec);
 
-    /// <summary>The labels without a fence that the user has not asked for.</summary>
+    /// <summary>The labels without the exclusive label if it was only implied.</summary>
     public static ImmutableSortedDictionary<string, string> RequestedLabels(ServiceSpec spec) =>
         IsImplied(spec) ? spec.Labels.Remove(ServiceOptions.Exclusive.Label) : spec.Labels;
 

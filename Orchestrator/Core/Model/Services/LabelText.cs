@@ -2,12 +2,12 @@ using System.Buffers;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What labels may hold: people see them in their terminals.</summary>
+/// <summary>Restricts the characters in labels, which are printed to terminals.</summary>
 public static class LabelText
 {
     private const string LineEndsAndTabs = "\t\r\n";
 
-    /// <summary>In values: control characters, but for those that whole documents need.</summary>
+    /// <summary>Forbidden in values: control characters other than tabs and line breaks.</summary>
     public static readonly SearchValues<char> Forbidden = SearchValues.Create(
     [
         .. Enumerable.Range(0, 0x100).Select(code => (char)code)

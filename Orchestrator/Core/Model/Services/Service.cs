@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What a user wants to run, and the system's notes about it.</summary>
+/// <summary>A service's spec and its system-managed state.</summary>
 [MessagePackObject]
 public sealed record Service : IStoreObject, INamespaced
 {
@@ -30,17 +30,17 @@ public sealed record Service : IStoreObject, INamespaced
     /// </summary>
     [Key(7)] public string RegistryAuth { get; init; } = "";
 
-    /// <summary>One for each network, unless names are to stand for the tasks themselves.</summary>
+    /// <summary>One per network; empty with DNS round robin.</summary>
     [Key(8)] public ImmutableArray<NetworkAddress> VirtualAddresses { get; init; } = [];
 
-    /// <summary>The ports that are published on every node, each with its number, chosen or asked for.</summary>
+    /// <summary>The routing mesh ports, each with its requested or assigned number.</summary>
     [Key(9)] public ImmutableArray<PortConfig> IngressPorts { get; init; } = [];
 
     /// <summary><see cref="RegistryAuth"/> before the last change: a rollback may need those of another registry.
     /// </summary>
     [Key(10)] public string PreviousRegistryAuth { get; init; } = "";
 
-    /// <summary>Null for services that are no jobs.</summary>
+    /// <summary>Null unless the service is a job.</summary>
     [Key(11)] public JobStatus? Job { get; init; }
 
     /// <summary>The virtual addresses of <c>primary.NAME</c>, one for each network; empty without a role probe.
@@ -68,7 +68,7 @@ public sealed record Service : IStoreObject, INamespaced
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 }
 
-/// <summary>One state of a service's spec, stored once. Tasks and history point to it.</summary>
+/// <summary>One version of a service's spec, stored once and referenced by tasks and history.</summary>
 [MessagePackObject]
 public sealed record ServiceRevision : IStoreObject
 {
@@ -95,11 +95,11 @@ public sealed record ServiceRevision : IStoreObject
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
 
-    /// <summary>Keys of one service are neighbours in ordinal order, oldest first.</summary>
+    /// <summary>A service's keys are adjacent in ordinal order, oldest first.</summary>
     public static string KeyOf(ServiceId service, ulong number) => $"{service.Value}/{number:x16}";
 }
 
-/// <summary>How far a rolling update is.</summary>
+/// <summary>The progress of a rolling update.</summary>
 [MessagePackObject]
 public sealed record UpdateStatus
 {
@@ -112,15 +112,15 @@ public sealed record UpdateStatus
     [Key(3)] public string Message { get; init; } = "";
 
     /// <summary>
-    /// The <see cref="Service.TemplateRevision"/> before it: known to work, so that an update that fails leads back
-    /// there. Null under an older leader.
+    /// The <see cref="Service.TemplateRevision"/> before the update. It is known to work, so a failed update rolls back
+    /// to it. Null under an older leader.
     /// </summary>
     [Key(4)] public ulong? From { get; init; }
 
-    /// <summary>Slots that had a task to replace when it began: failures count against these.</summary>
+    /// <summary>The number of outdated slots at the start: the denominator of the failure ratio.</summary>
     [Key(5)] public int Slots { get; init; }
 
-    /// <summary>So many are replaced before it waits for somebody's word; 0: it waits for nobody.</summary>
+    /// <summary>The number of canary tasks, after which the update waits for promotion; 0 = no canary.</summary>
     [Key(6)] public int Canary { get; init; }
 
     /// <summary>It is paused because new tasks failed.</summary>
@@ -137,7 +137,7 @@ public sealed record UpdateStatus
     /// <summary>Tasks are being replaced, or will be.</summary>
     public bool IsUnderWay => State is UpdateState.Updating or UpdateState.RollbackStarted;
 
-    /// <summary>Too many new tasks failed: what runs stays as it is until somebody decides.</summary>
+    /// <summary>No further task is replaced until the update is resumed or rolled back.</summary>
     public bool IsPaused => State is UpdateState.Paused or UpdateState.RollbackPaused;
 
     /// <summary>Replaces the message together with its reason.</summary>

@@ -45,7 +45,7 @@ public sealed record ServiceSpec
     [Key(10)] public bool HasAutomaticOrder { get; init; }
 }
 
-/// <summary>What one task of the service is.</summary>
+/// <summary>The template for the service's tasks.</summary>
 [MessagePackObject]
 public sealed record TaskTemplate
 {
@@ -62,14 +62,13 @@ public sealed record TaskTemplate
     /// <summary>Raised to replace every task although nothing else changed.</summary>
     [Key(5)] public ulong ForceUpdate { get; init; }
 
-    /// <summary>Empty: the network that the runtime gives, and for published ports that of the cluster.</summary>
+    /// <summary>If empty, the runtime's default network, or the ingress network for published ports.</summary>
     [Key(6)] public ImmutableArray<NetworkAttachment> Networks { get; init; } = [];
 
     /// <summary>Null if the task has only its main container.</summary>
     [Key(7)] public PodSpec? Pod { get; init; }
 }
 
-/// <summary>How many tasks there are, and whether they are to end.</summary>
 public enum ModeKind
 {
     Replicated = 0,
@@ -92,7 +91,7 @@ public sealed record ServiceMode
     /// <summary>Replicated jobs only.</summary>
     [Key(3)] public ulong TotalCompletions { get; init; } = 1;
 
-    /// <summary>Tasks that run at the same time, as far as that is a number.</summary>
+    /// <summary>The number of concurrent tasks. Not meaningful for global modes.</summary>
     public ulong AtOnce => Kind != ModeKind.ReplicatedJob ? Replicas
         : MaxConcurrent == 0 ? TotalCompletions : Math.Min(MaxConcurrent, TotalCompletions);
 
@@ -102,11 +101,11 @@ public sealed record ServiceMode
     public bool IsPerNode => Kind is ModeKind.Global or ModeKind.GlobalJob;
 }
 
-/// <summary>How tasks are replaced by newer ones, forwards or backwards.</summary>
+/// <summary>How tasks are replaced in an update or a rollback.</summary>
 [MessagePackObject]
 public sealed record UpdatePolicy
 {
-    /// <summary>Slots at once; 0 = all.</summary>
+    /// <summary>The number of slots updated at once; 0 = all.</summary>
     [Key(0)] public ulong Parallelism { get; init; } = 1;
 
     [Key(1)] public TimeSpan Delay { get; init; }

@@ -1,8 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// Specs with what absence means filled in: for readers who ask for it, and to tell whether two specs mean the same.
-/// </summary>
+/// <summary>Fills in a spec's defaults, for clients that request them and for comparing specs.</summary>
 internal static class SpecDefaults
 {
     /// <summary>What <c>insertDefaults=true</c> shows. Never write it back: defaults would become settings.</summary>

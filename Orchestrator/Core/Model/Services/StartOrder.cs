@@ -2,16 +2,16 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What another service must have come to before a task starts.</summary>
+/// <summary>The state that a dependency must reach before a task starts.</summary>
 public enum StartCondition
 {
     /// <summary>One of its tasks was started.</summary>
     Started = 0,
 
-    /// <summary>One of its tasks runs, and is healthy where that is checked.</summary>
+    /// <summary>One of its tasks is running, and is healthy if it has a health check.</summary>
     Healthy = 1,
 
-    /// <summary>All of its tasks came to their end without an error.</summary>
+    /// <summary>All of its tasks have completed successfully.</summary>
     Completed = 2,
 }
 

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What a node's agent says on its session stream. One record a frame.</summary>
+/// <summary>A message from an agent on its session stream. One record per frame.</summary>
 [Union(0, typeof(AgentHello))]
 [Union(1, typeof(AgentHeartbeat))]
 [Union(2, typeof(AgentStatusReport))]
@@ -18,7 +18,7 @@ public sealed record AgentHello : AgentMessage
 {
     [Key(0)] public NodeDescription Description { get; init; } = new();
 
-    /// <summary>Secrets and configs that it has from an earlier session: they need not be sent again.</summary>
+    /// <summary>Secrets and configs that the agent has from an earlier session, and need not receive again.</summary>
     [Key(1)] public ImmutableArray<FileId> Files { get; init; } = [];
 
     /// <summary>The agent can read a <see cref="StreamInvitation"/>.</summary>
@@ -28,7 +28,7 @@ public sealed record AgentHello : AgentMessage
     [Key(3)] public NodeTls? Tls { get; init; }
 }
 
-/// <summary>Sent once in each period that <see cref="SessionSettings"/> names.</summary>
+/// <summary>Sent at the period given in <see cref="SessionSettings"/>.</summary>
 [MessagePackObject]
 public sealed record AgentHeartbeat : AgentMessage;
 
@@ -36,7 +36,7 @@ public sealed record AgentHeartbeat : AgentMessage;
 [MessagePackObject]
 public sealed record AgentStatusReport : AgentMessage
 {
-    /// <summary>Counts up within a session; <see cref="StatusReceipt"/> names the last one that is durable.</summary>
+    /// <summary>Increases within a session. <see cref="StatusReceipt"/> acknowledges the last durable one.</summary>
     [Key(0)] public ulong Number { get; init; }
 
     [Key(1)] public ImmutableArray<TaskStatusUpdate> Updates { get; init; } = [];
@@ -50,14 +50,14 @@ public sealed record TaskStatusUpdate
     [Key(1)] public required TaskStatus Status { get; init; }
 }
 
-/// <summary>The node describes itself anew: engine stopped or back, resources or labels changed.</summary>
+/// <summary>An updated node description: the engine stopped or recovered, or resources or labels changed.</summary>
 [MessagePackObject]
 public sealed record AgentDescription : AgentMessage
 {
     [Key(0)] public NodeDescription Description { get; init; } = new();
 }
 
-/// <summary>What a manager says on a session stream.</summary>
+/// <summary>A message from a manager on a session stream.</summary>
 [Union(0, typeof(SessionSettings))]
 [Union(1, typeof(AssignmentSet))]
 [Union(2, typeof(StatusReceipt))]
@@ -82,16 +82,14 @@ public sealed record SessionSettings : ManagerMessage
     [Key(1)] public ImmutableArray<string> Managers { get; init; } = [];
 
     /// <summary>
-    /// The role that the managers want of this node: a certificate of another one is to be renewed. null = unsaid.
+    /// The node's desired role; null if unspecified. A certificate with another role must be renewed.
     /// </summary>
     [Key(2)] public NodeRole? Role { get; init; }
 
-    /// <summary>Of the managers' group; another one after a restore or a recovery by force. 0 = unsaid.</summary>
+    /// <summary>Identifies the Raft group; changes after a restore or a forced recovery. 0 if unspecified.</summary>
     [Key(3)] public ulong Incarnation { get; init; }
 
-    /// <summary>
-    /// In which the manager leads. Within an incarnation the one with the highest leads; others do not know that yet.
-    /// </summary>
+    /// <summary>The leader's Raft term. Within an incarnation, a leader with a lower term is stale.</summary>
     [Key(4)] public ulong Term { get; init; }
 
     /// <summary>Null in a cluster whose CA was never rotated.</summary>
@@ -105,8 +103,7 @@ public sealed record SessionSettings : ManagerMessage
 }
 
 /// <summary>
-/// The node's tasks: all of them (<see cref="Complete"/>), or what changed against the set numbered <see
-/// cref="AppliesTo"/>.
+/// The node's tasks: a full set (<see cref="Complete"/>), or a delta against the set numbered <see cref="AppliesTo"/>.
 /// A mismatch means a lost frame: the agent reconnects and gets a complete set.
 /// </summary>
 [MessagePackObject]
@@ -121,10 +118,10 @@ public sealed record AssignmentSet : ManagerMessage
     /// <summary>New and changed tasks.</summary>
     [Key(3)] public ImmutableArray<Assignment> Put { get; init; } = [];
 
-    /// <summary>Tasks that no longer exist: stop them, remove what is left of them, forget them.</summary>
+    /// <summary>Deleted tasks, which the agent must stop and clean up.</summary>
     [Key(4)] public ImmutableArray<TaskId> Removed { get; init; } = [];
 
-    /// <param name="taken">number of the last set of the session; 0 for none</param>
+    /// <param name="taken">the number of the last set received in the session; 0 if none</param>
     public bool Follows(ulong taken) => Complete || (taken > 0 && AppliesTo == taken);
 }
 
@@ -147,7 +144,7 @@ public sealed record Assignment
     /// <summary>Hold in <see cref="TaskState.Ready"/>, run to <see cref="TaskState.Running"/>, or stop.</summary>
     [Key(6)] public TaskState Desired { get; init; }
 
-    /// <summary>What the managers know already; the agent reports only what goes beyond it.</summary>
+    /// <summary>The status stored by the managers. The agent reports only newer ones.</summary>
     [Key(7)] public TaskStatus Known { get; init; } = new();
 
     [Key(8)] public required TaskTemplate Template { get; init; }
@@ -155,22 +152,22 @@ public sealed record Assignment
     /// <summary>Ports to bind on the host.</summary>
     [Key(9)] public ImmutableArray<PortConfig> HostPorts { get; init; } = [];
 
-    /// <summary>A secret: never logged. Only until there is a container.</summary>
+    /// <summary>A secret: never logged. Sent only until the container exists.</summary>
     [Key(10)] public string RegistryAuth { get; init; } = "";
 
-    /// <summary>Units of generic resources that are this task's own.</summary>
+    /// <summary>The generic resource units granted to this task.</summary>
     [Key(11)] public ImmutableArray<GenericResource> Granted { get; init; } = [];
 
-    /// <summary>The tasks that it shares network or volumes of.</summary>
+    /// <summary>The tasks whose network or volumes this task shares.</summary>
     [Key(12)] public ImmutableArray<SharedTask> Shared { get; init; } = [];
 
-    /// <summary>The first one leads outside, when any does.</summary>
+    /// <summary>The first network provides outbound access, if any does.</summary>
     [Key(13)] public ImmutableArray<AssignedNetwork> Networks { get; init; } = [];
 
-    /// <summary>One of <see cref="NodeNetworks"/>, when that was asked for.</summary>
+    /// <summary>One of <see cref="NodeNetworks"/>, if requested.</summary>
     [Key(14)] public string NodeNetwork { get; init; } = "";
 
-    /// <summary>Ports that every node passes on to it; nothing is bound for them on its host.</summary>
+    /// <summary>The routing mesh ports. They are not bound on the task's host.</summary>
     [Key(15)] public ImmutableArray<PortConfig> IngressPorts { get; init; } = [];
 
     [Key(16)] public PullPolicy Pull { get; init; }
@@ -224,22 +221,22 @@ public sealed record Assignment
 }
 
 /// <summary>
-/// Secrets and configs of the node's tasks, as a difference to those that its agent has. What a task needs comes before
-/// the task. Only for agents with <see cref="AgentAbilities.TaskFiles"/>.
+/// A delta of the secrets and configs that the node's tasks need. They are sent before the tasks.
+/// Only for agents with <see cref="AgentAbilities.TaskFiles"/>.
 /// </summary>
 [MessagePackObject]
 public sealed record TaskFileSet : ManagerMessage
 {
     [Key(0)] public ImmutableArray<TaskFileContent> Put { get; init; } = [];
 
-    /// <summary>No task of the node needs them any more: to be forgotten.</summary>
+    /// <summary>Files that no task on the node needs any more, which the agent must discard.</summary>
     [Key(1)] public ImmutableArray<FileId> Removed { get; init; } = [];
 
     /// <summary>Sent after their tasks. Only for agents with <see cref="AgentAbilities.SecretDrivers"/>.</summary>
     [Key(2)] public ImmutableArray<ProvidedSecret> Provided { get; init; } = [];
 }
 
-/// <summary>What is in a secret or config: never logged, and kept in memory only.</summary>
+/// <summary>The content of a secret or config: never logged, and kept in memory only.</summary>
 [MessagePackObject]
 public sealed record TaskFileContent
 {
@@ -261,7 +258,7 @@ public sealed record StatusReceipt : ManagerMessage
     [Key(0)] public ulong Number { get; init; }
 }
 
-/// <summary>Asks the agent to send logs of its tasks on a stream of their own, named by the request.</summary>
+/// <summary>Requests task logs on a separate stream, identified by the request ID.</summary>
 [MessagePackObject]
 public sealed record LogRequest : ManagerMessage
 {
@@ -272,7 +269,7 @@ public sealed record LogRequest : ManagerMessage
     [Key(2)] public LogOptions Options { get; init; } = new();
 }
 
-/// <summary>Nobody reads that log stream any more.</summary>
+/// <summary>Cancels a log stream that has no reader any more.</summary>
 [MessagePackObject]
 public sealed record LogCancel : ManagerMessage
 {
@@ -300,8 +297,8 @@ public sealed record LogOptions
     [Key(4)] public int Tail { get; init; } = -1;
 
     /// <summary>
-    /// Not the log, but one line for each task whose text is a <see cref="ContainerStats"/> of this moment. An agent
-    /// that does not know this sends the log: ask for no lines of it.
+    /// Requests usage instead of logs: one line per task with its current <see cref="ContainerStats"/>. An older agent
+    /// ignores this and sends the log, so also request zero log lines.
     /// </summary>
     [Key(5)] public bool Use { get; init; }
 
@@ -321,18 +318,18 @@ public enum LogStream
     Stdout = 1,
     Stderr = 2,
 
-    /// <summary>Not from the task: why its log is incomplete.</summary>
+    /// <summary>A message from swarmnet that explains why the log is incomplete.</summary>
     System = 3,
 }
 
-/// <summary>What a node's agent says on a log stream. One record a frame.</summary>
+/// <summary>A message from an agent on a log stream. One record per frame.</summary>
 [Union(0, typeof(LogLine))]
 [Union(1, typeof(LogEnd))]
 public abstract record LogMessage;
 
 /// <summary>
-/// One line of one task, with its line end. A longer one than 64 KiB comes in pieces of that length; only the last of
-/// them may be shorter, and has the line end.
+/// One log line, including its line break. Lines over 64 KiB are split into chunks of that size; only the last chunk
+/// may be shorter, and it has the line break.
 /// </summary>
 [MessagePackObject]
 public sealed record LogLine : LogMessage
@@ -349,6 +346,6 @@ public sealed record LogLine : LogMessage
     [Key(4)] public string Container { get; init; } = "";
 }
 
-/// <summary>Everything that was asked for has been sent. A stream that ends without it has broken off.</summary>
+/// <summary>Marks the end of the requested logs. A stream that ends without it was interrupted.</summary>
 [MessagePackObject]
 public sealed record LogEnd : LogMessage;

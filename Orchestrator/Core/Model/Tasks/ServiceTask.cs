@@ -34,7 +34,7 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>Where it runs; null until the scheduler has placed it.</summary>
     [Key(5)] public NodeId? NodeId { get => NodeOf(_nodeId); init => _nodeId = value?.Value; }
 
-    /// <summary>What managers want; written by managers only.</summary>
+    /// <summary>The desired state, written only by managers.</summary>
     [Key(6)] public TaskState Desired
     {
         get;
@@ -42,22 +42,20 @@ public sealed record ServiceTask : IStoreObject
         init;
     } = TaskState.Running;
 
-    /// <summary>What is the case; from <see cref="TaskState.Accepted"/> on written for the node's agent.</summary>
+    /// <summary>The observed state. From <see cref="TaskState.Accepted"/> on, the node's agent reports it.</summary>
     [Key(7)] public TaskStatus Status { get; init; } = new();
 
     /// <summary>Set on a task that replaces an ended one.</summary>
     [Key(8)] public RestartRecord? Restart { get; init; }
 
-    /// <summary>
-    /// What of its node is this task's own, chosen when it was placed; null when numbers say all there is to say.
-    /// </summary>
+    /// <summary>The units, ports and shared tasks chosen at placement; null if the task needs none.</summary>
     [Key(9)] public TaskGrant? Grant
     {
         get => _rare.Grant;
         init => _rare = value == Grant ? _rare : _rare with { Grant = value };
     }
 
-    /// <summary>Set when the managers want it to run elsewhere although its node would go on running it.</summary>
+    /// <summary>Set when the managers decide to move the task off a node that could keep running it.</summary>
     [Key(10)] public Eviction? Eviction
     {
         get => _rare.Eviction;
@@ -65,29 +63,27 @@ public sealed record ServiceTask : IStoreObject
         init => _rare = value == Eviction ? _rare : _rare with { Eviction = value };
     }
 
-    /// <summary>A gentle eviction was given up: it is not moved again by itself before this moment.</summary>
+    /// <summary>After an abandoned move, the task is not moved automatically before this time.</summary>
     [Key(11)] public DateTimeOffset? StaysUntil
     {
         get => _rare.StaysUntil;
         init => _rare = value == StaysUntil ? _rare : _rare with { StaysUntil = value };
     }
 
-    /// <summary>
-    /// An address for each of its networks, given with its node. Its own as long as it holds resources there.
-    /// </summary>
+    /// <summary>One address per network, assigned at placement and held while the task holds resources.</summary>
     [Key(12)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
-    /// <summary>When the managers first heard that it runs; null: not yet, or an older leader wrote it.</summary>
+    /// <summary>When the task was first reported running; null before that, or under an older leader.</summary>
     [Key(13)] public DateTimeOffset? RunningSince { get => _runningSince.Value; init => _runningSince = new(value); }
 
-    /// <summary>For services with a task on each node: it runs on this one or nowhere. Else null.</summary>
+    /// <summary>The node that a task of a global service or job is bound to; otherwise null.</summary>
     [Key(14)] public NodeId? OnlyNode
     {
         get => _rare.OnlyNode;
         init => _rare = value == OnlyNode ? _rare : _rare with { OnlyNode = value };
     }
 
-    /// <summary>The <see cref="JobRun"/> that it is a part of; 0 when its service is no job.</summary>
+    /// <summary>The number of the task's <see cref="JobRun"/>; 0 unless its service is a job.</summary>
     [Key(15)] public ulong Run
     {
         get => _rare.Run;
@@ -137,13 +133,12 @@ public sealed record ServiceTask : IStoreObject
 
     public string? UniqueName => null;
 
-    /// <summary>Its place in the service.</summary>
     public TaskSlot Place => new(Run, Slot, OnlyNode);
 
-    /// <summary>What the managers want of it once it may start: to go on, or to come to an end by itself.</summary>
+    /// <summary>The desired state once the task may start: running for a service, complete for a job.</summary>
     public TaskState Goal => Run == 0 ? TaskState.Running : TaskState.Complete;
 
-    /// <summary>Its node needs no further permission to start it, unless it was told to stop.</summary>
+    /// <summary>The node may start the task without further permission, unless it is desired to stop.</summary>
     public bool IsReleased => Desired > TaskState.Ready || StartsAfter is not null;
 
     public IStoreObject WithMeta(ObjectMeta meta) => this with { Meta = meta };
@@ -160,26 +155,26 @@ public sealed record ServiceTask : IStoreObject
     }
 }
 
-/// <summary>What a task is one of: tasks of the same service and slot follow each other.</summary>
-/// <param name="Run">of a job; else 0</param>
+/// <summary>Identifies a replica. Tasks of the same service and slot replace each other.</summary>
+/// <param name="Run">the job's run number; 0 for a service</param>
 /// <param name="Number">from 1; 0 when the node is the slot</param>
 public readonly record struct TaskSlot(ulong Run, int Number, NodeId? Node);
 
-/// <summary>What was chosen for one task among that which its node has.</summary>
+/// <summary>The specific node resources granted to one task.</summary>
 [MessagePackObject]
 public sealed record TaskGrant
 {
     /// <summary>Named units, each with its <see cref="GenericResource.Unit"/>; counts of those without names.</summary>
     [Key(0)] public ImmutableArray<GenericResource> Generic { get; init; } = [];
 
-    /// <summary>Host-mode ports of the service that were given as ranges, each with the one number chosen.</summary>
+    /// <summary>The port chosen from each host-mode port range.</summary>
     [Key(1)] public ImmutableArray<PortConfig> Ports { get; init; } = [];
 
-    /// <summary>The tasks there that it shares network or volumes of, one for each <see cref="Dependency"/>.</summary>
+    /// <summary>The tasks whose network or volumes it shares, one for each <see cref="Dependency"/>.</summary>
     [Key(2)] public ImmutableArray<SharedTask> Shared { get; init; } = [];
 }
 
-/// <summary>A task that another one on its node shares network or volumes of.</summary>
+/// <summary>A task whose network or volumes another task on its node shares.</summary>
 [MessagePackObject]
 public sealed record SharedTask
 {
@@ -189,25 +184,25 @@ public sealed record SharedTask
     [Key(1)] public required TaskId TaskId { get; init; }
 }
 
-/// <summary>A task has to leave its node; the replacement in its slot follows from that.</summary>
+/// <summary>Marks a task that must leave its node, which triggers its replacement.</summary>
 [MessagePackObject]
 public sealed record Eviction
 {
-    /// <summary>In words, for whoever looks at the task.</summary>
+    /// <summary>User-facing text.</summary>
     [Key(0)] public required string Reason { get; init; }
 
     [Key(1)] public DateTimeOffset At { get; init; }
 
     /// <summary>
-    /// It may take its time: within the limits of the service's updates, and after its replacement runs, unless the
-    /// service's updates stop first. Else it is stopped at once.
+    /// A graceful move: the task stops within the service's update limits, after its replacement runs unless the order
+    /// is stop-first. If false, the task stops immediately.
     /// </summary>
     [Key(2)] public bool Gentle { get; init; }
 
-    /// <summary>The waiting task that it makes room for; null when it is not for another one.</summary>
+    /// <summary>The pending task that preempts this one; null for other evictions.</summary>
     [Key(3)] public TaskId? For { get; init; }
 
-    /// <summary>Its node is drained: where that ends before the task has moved, it stays.</summary>
+    /// <summary>Caused by a drain. If the drain ends before the task has moved, the task stays.</summary>
     [Key(4)] public bool Drains { get; init; }
 
     /// <summary>Unknown if <see cref="Gentle"/>, and until all managers run version 0.5.</summary>
@@ -228,21 +223,18 @@ public sealed record RestartRecord
     /// <summary>The replacement is prepared at once but not started before this moment.</summary>
     [Key(1)] public DateTimeOffset NotBefore { get; init; }
 
-    /// <summary>
-    /// Restarts in this slot in a row without a stable run between them; 0 for a moved or updated task.
-    /// </summary>
+    /// <summary>The slot's consecutive restarts without a stable run; 0 for a moved or updated task.</summary>
     [Key(2)] public int Failures { get; init; }
 
     /// <summary>
-    /// Restarts that count against the policy's attempts, with their moments, newest last; limited by the policy's
-    /// window.
+    /// The times of the restarts that count against the policy's attempts, within its window, newest last.
     /// </summary>
     [Key(3)] public ImmutableArray<DateTimeOffset> Attempts { get; init; } = [];
 
     /// <summary>When a new task of the slot last failed while an update was under way; null when none did.</summary>
     [Key(4)] public DateTimeOffset? UpdateFailedAt { get; init; }
 
-    /// <summary>Tasks of its slot that failed before it in this run of a job; 0 for other services.</summary>
+    /// <summary>The slot's earlier failed tasks in this job run; 0 for other services.</summary>
     [Key(5)] public int Failed { get; init; }
 
     /// <summary>In an ordered service: the replaced task was still waiting for the lower slots.</summary>

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>The words that the API, events and tables use for what nodes and updates are.</summary>
+/// <summary>The names of node and update states in the API, events and tables.</summary>
 public static class StateWords
 {
     public static string Word(this NodeRole role) => role switch

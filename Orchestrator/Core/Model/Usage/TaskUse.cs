@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What one running task uses.</summary>
+/// <summary>The resource usage of one running task.</summary>
 /// <param name="TaskName"><c>service.slot.taskid</c></param>
 public sealed record TaskUse(TaskId TaskId, string ServiceName, string TaskName, ContainerStats Stats)
 {
@@ -10,7 +10,7 @@ public sealed record TaskUse(TaskId TaskId, string ServiceName, string TaskName,
     public string Namespace { get; init; } = "";
 }
 
-/// <summary>One reading.</summary>
+/// <summary>One usage sample.</summary>
 /// <param name="CpuNanoseconds">CPU time since the start</param>
 /// <param name="MemoryBytes">in use now, without file cache</param>
 /// <param name="MemoryLimitBytes">0 = no limit</param>
@@ -26,10 +26,10 @@ public sealed record ContainerStats(
     {
     }
 
-    /// <summary>Read from disks and written to them; null: nobody tells.</summary>
+    /// <summary>Bytes read and written; null if not reported.</summary>
     [Key(4)] public ByteCounts? Disk { get; init; }
 
-    /// <summary>Received and sent; null when it has no network of its own.</summary>
+    /// <summary>Bytes received and sent; null if the task has no network of its own.</summary>
     [Key(5)] public ByteCounts? Network { get; init; }
 
     /// <summary>The parts of a pod's sum; empty for a single container.</summary>

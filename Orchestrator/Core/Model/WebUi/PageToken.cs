@@ -2,21 +2,21 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Who has the secret to it may open the page of the cluster, at each manager.</summary>
+/// <summary>A web UI token, valid on every manager.</summary>
 [MessagePackObject]
 public sealed record PageToken : IStoreObject
 {
-    /// <summary>The half of the token that is no secret.</summary>
+    /// <summary>The public half of the token.</summary>
     [Key(0)] public required string Id { get; init; }
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>All that is kept of the secret.</summary>
+    /// <summary>The hash of the secret half, which itself is not stored.</summary>
     [Key(2)] public ReadOnlyMemory<byte> Digest { get; init; }
 
     [Key(3)] public DateTimeOffset ExpiresAt { get; init; }
 
-    /// <summary>It shows, and changes nothing.</summary>
+    /// <summary>Whether the token is read-only.</summary>
     [Key(4)] public bool LooksOnly { get; init; }
 
     public string Key => Id;

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>An address outside that is told of events, and how far it has been told.</summary>
+/// <summary>An event webhook and its delivery progress.</summary>
 [MessagePackObject]
 public sealed record Hook : IStoreObject
 {
@@ -14,19 +14,19 @@ public sealed record Hook : IStoreObject
 
     [Key(2)] public required string Name { get; init; }
 
-    /// <summary>People put tokens into addresses: never logged.</summary>
+    /// <summary>Never logged, because URLs often contain tokens.</summary>
     [Key(3)] public required string Url { get; init; }
 
-    /// <summary>One of them must fit, see <c>EventPattern</c>.</summary>
+    /// <summary>An event must match one of these patterns; see <c>EventPattern</c>.</summary>
     [Key(4)] public ImmutableArray<string> Events { get; init; } = [];
 
-    /// <summary><c>service=web</c>, as people filter events.</summary>
+    /// <summary>Event filters such as <c>service=web</c>.</summary>
     [Key(5)] public ImmutableArray<string> Filters { get; init; } = [];
 
-    /// <summary>What is sent is signed with it. A secret: never shown again, never logged.</summary>
+    /// <summary>The key that signs payloads. A secret: never shown again, never logged.</summary>
     [Key(6)] public string Secret { get; init; } = "";
 
-    /// <summary>The address may be the sending host itself, or on its link.</summary>
+    /// <summary>The URL may point to the sending host itself or to a link-local address.</summary>
     [Key(7)] public bool AllowsLocal { get; init; }
 
     [Key(8)] public HookProgress Progress { get; init; } = new();
@@ -82,30 +82,30 @@ public sealed record NatsSettings
     [Key(5)] public string CaCertificate { get; init; } = "";
 }
 
-/// <summary>How far a hook is. Whoever leads next goes on from here.</summary>
+/// <summary>A webhook's delivery progress, from which the next leader resumes.</summary>
 [MessagePackObject]
 public sealed record HookProgress
 {
-    /// <summary>Nothing up to here is left to do, but for what <see cref="Aside"/> names.</summary>
+    /// <summary>All events up to this cursor are processed, except those deferred in <see cref="Aside"/>.</summary>
     [Key(0)] public EventPlace Done { get; init; } = EventPlace.Beginning;
 
-    /// <summary>What comes next, when it was tried and has not got through.</summary>
+    /// <summary>The next delivery, if an attempt has failed.</summary>
     [Key(1)] public HookDelivery? Stuck { get; init; }
 
     /// <summary>
-    /// Of each object that the others do not wait for any more: its first event that has not got through. Those behind
-    /// it wait with it, up to <see cref="Done"/>.
+    /// The first undelivered event of each object that no longer blocks other objects. The object's later events, up
+    /// to <see cref="Done"/>, are deferred with it.
     /// </summary>
     [Key(2)] public ImmutableArray<HookDelivery> Aside { get; init; } = [];
 
-    /// <summary>What has come to an end, newest last; only some are kept.</summary>
+    /// <summary>The most recent finished deliveries, newest last.</summary>
     [Key(3)] public ImmutableArray<HookDelivery> Past { get; init; } = [];
 
-    /// <summary>Events that somebody wants to have sent once more.</summary>
+    /// <summary>Events whose redelivery was requested.</summary>
     [Key(4)] public ImmutableArray<EventPlace> Again { get; init; } = [];
 }
 
-/// <summary>What became of one event on its way to a hook's address.</summary>
+/// <summary>The status of one event's delivery to a webhook.</summary>
 [MessagePackObject]
 public sealed record HookDelivery
 {
@@ -114,10 +114,10 @@ public sealed record HookDelivery
     /// <summary><c>task.failed</c></summary>
     [Key(1)] public string Event { get; init; } = "";
 
-    /// <summary>Id of the object that it is about.</summary>
+    /// <summary>The ID of the event's object.</summary>
     [Key(2)] public string Subject { get; init; } = "";
 
-    /// <summary>Of that object.</summary>
+    /// <summary>The name of the event's object.</summary>
     [Key(3)] public string Name { get; init; } = "";
 
     [Key(4)] public HookOutcome Outcome { get; init; }
@@ -128,19 +128,19 @@ public sealed record HookDelivery
 
     [Key(7)] public DateTimeOffset LastTry { get; init; }
 
-    /// <summary>Null when there is none.</summary>
+    /// <summary>Null if no retry is scheduled.</summary>
     [Key(8)] public DateTimeOffset? NextTry { get; init; }
 
-    /// <summary>Of the last answer, by HTTP's numbers; 0: there was none.</summary>
+    /// <summary>The HTTP status of the last response; 0 if there was none.</summary>
     [Key(9)] public int Status { get; init; }
 
-    /// <summary>Why the last try was in vain.</summary>
+    /// <summary>Why the last attempt failed.</summary>
     [Key(10)] public string Error { get; init; } = "";
 }
 
 public enum HookOutcome
 {
-    /// <summary>It is tried again.</summary>
+    /// <summary>The delivery will be retried.</summary>
     Waiting = 0,
     Delivered = 1,
     GivenUp = 2,

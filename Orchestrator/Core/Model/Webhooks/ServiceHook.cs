@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Whoever knows its secret address may give the service another version of its image.</summary>
+/// <summary>A deploy webhook. Any caller with its URL can deploy another version of the service's image.</summary>
 [MessagePackObject]
 public sealed record ServiceHook : IStoreObject
 {
@@ -12,7 +12,7 @@ public sealed record ServiceHook : IStoreObject
 
     [Key(2)] public required ServiceId ServiceId { get; init; }
 
-    /// <summary>All that is kept of the secret in the address.</summary>
+    /// <summary>The hash of the URL's secret, which itself is not stored.</summary>
     [Key(3)] public ReadOnlyMemory<byte> Hash { get; init; }
 
     public string Key => Id.Value;

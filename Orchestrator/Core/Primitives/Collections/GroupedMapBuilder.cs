@@ -2,16 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Core.Primitives.Collections;
 
-/// <summary>
-/// Changes a map of maps: each inner one that is changed is opened once, however many of its entries change. One that
-/// gets empty is left out.
-/// </summary>
+/// <summary>Builds a map of maps, with one builder per changed inner map. Empty inner maps are removed.</summary>
 public sealed class GroupedMapBuilder<T>(SortedMap<SortedMap<T>> maps)
 {
     private SortedMap<SortedMap<T>> _maps = maps;
     private Dictionary<string, SortedMapBuilder<T>>? _open;
 
-    /// <summary>The inner map, to be changed until <see cref="ToImmutable"/>.</summary>
+    /// <summary>The inner map's builder, valid until <see cref="ToImmutable"/>.</summary>
     public SortedMapBuilder<T> Open(string group)
     {
         _open ??= new(StringComparer.Ordinal);

@@ -1,8 +1,8 @@
 namespace Orchestrator.Core.Primitives.Collections;
 
 /// <summary>
-/// Compares two maps of which one was made from the other: pages that they share are not read, so it costs what has
-/// changed and not what there is. Values are the same when they are the same object.
+/// Diffs a map against one derived from it. Shared pages are skipped, so the cost is proportional to the changes.
+/// Values are compared by reference.
 /// </summary>
 internal static class MapDifference
 {
@@ -48,8 +48,8 @@ internal static class MapDifference
 
         public T Value => _leaf!.Slots.ValueAt(_at);
 
-        /// <summary>Both are between two pages: what comes next is left out if it is the same, else opened.</summary>
-        /// <returns>false when there are values to read</returns>
+        /// <summary>If both readers are between pages, skips a shared next page or descends into branches.</summary>
+        /// <returns>false if values must be read next</returns>
         public bool TrySkipWith(Reader<T> other)
         {
             if (_leaf is not null || other._leaf is not null || _next is null || other._next is null)
@@ -104,5 +104,5 @@ internal static class MapDifference
     }
 }
 
-/// <summary>A key whose value is another one: null = it is not there.</summary>
+/// <summary>A key whose value has changed. Null means absent.</summary>
 internal readonly record struct MapChange<T>(string Key, T? Before, T? After) where T : class;

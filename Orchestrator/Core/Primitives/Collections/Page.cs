@@ -2,7 +2,7 @@ namespace Orchestrator.Core.Primitives.Collections;
 
 internal static class PageSize
 {
-    /// <summary>Most slots of a page: a search reads few cache lines, and a copy is cheap.</summary>
+    /// <summary>The maximum slots per page: a search reads few cache lines, and a copy is cheap.</summary>
     public const int Most = 16;
 
     /// <summary>A page with fewer slots is joined with its neighbour when both fit into one.</summary>
@@ -10,7 +10,7 @@ internal static class PageSize
 }
 
 /// <summary>One page of a B+ tree: a leaf with values or a branch with pages.</summary>
-/// <param name="owner">whoever may change this page in place; anybody else makes a copy</param>
+/// <param name="owner">the token of the builder that may change this page in place; others must copy it</param>
 internal abstract class Page<T>(object owner)
 {
     public object Owner => owner;

@@ -10,7 +10,7 @@ internal readonly struct SortKey
 {
     private const int Characters = 8;
 
-    /// <summary>From here on a character has no byte of its own, and ends the head.</summary>
+    /// <summary>Characters from this value up cannot be encoded in one byte, and end the head.</summary>
     private const char FirstUnfit = (char)0xFF;
 
     public SortKey(string text)
@@ -21,7 +21,7 @@ internal readonly struct SortKey
 
     public string Text { get; }
 
-    /// <summary>Never greater than the head of a key that sorts behind this one.</summary>
+    /// <summary>Never greater than the head of a key that sorts after this one.</summary>
     public ulong Head { get; }
 
     /// <summary>Ordinal order.</summary>

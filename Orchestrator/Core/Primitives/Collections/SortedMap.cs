@@ -4,7 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Orchestrator.Core.Primitives.Collections;
 
 /// <summary>
-/// An immutable map of texts in ordinal order, as a B+ tree: several times faster to read and to change than
+/// An immutable map with ordinal string keys, as a B+ tree: several times faster to read and to change than
 /// <see cref="ImmutableSortedDictionary{TKey, TValue}"/>, and smaller.
 /// </summary>
 [SuppressMessage("Naming", "CA1710", Justification = "a map is what everybody calls it")]
@@ -35,7 +35,7 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         {
             foreach (var leaf in Leaves())
                 for (var i = 0; i < leaf.Slots.Count; i++)
-                    if (Shows(leaf.Slots.ValueAt(i)))
+                    if (IsVisible(leaf.Slots.ValueAt(i)))
                         yield return leaf.Slots.KeyAt(i).Text;
         }
     }
@@ -46,7 +46,7 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         {
             foreach (var leaf in Leaves())
                 for (var i = 0; i < leaf.Slots.Count; i++)
-                    if (Shows(leaf.Slots.ValueAt(i)))
+                    if (IsVisible(leaf.Slots.ValueAt(i)))
                         yield return leaf.Slots.ValueAt(i);
         }
     }
@@ -54,13 +54,13 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     internal Page<T>? Root =>
         _filter is null ? _root : throw new InvariantException("a filtered view cannot be compared or changed");
 
-    /// <exception cref="KeyNotFoundException">it is not there</exception>
+    /// <exception cref="KeyNotFoundException">the key is absent</exception>
     public T this[string key] =>
         TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
 
     public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value)
     {
-        if (TryFind(_root, new SortKey(key), out value) && Shows(value))
+        if (TryFind(_root, new SortKey(key), out value) && IsVisible(value))
             return true;
         value = default;
         return false;
@@ -77,13 +77,13 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
 
     public SortedMapBuilder<T> ToBuilder() => new(this);
 
-    /// <summary>Whose keys begin with the prefix, in order; no others are looked at.</summary>
+    /// <summary>A range scan of the entries whose keys start with the prefix, in order.</summary>
     public IEnumerable<KeyValuePair<string, T>> StartingWith(string prefix)
     {
         var open = new Stack<Page<T>>();
         if (_root is not null)
             open.Push(_root);
-        // Only the way down to the first one is searched; all that comes after it is read from its beginning.
+        // Only the path to the first match needs a search; later pages are read from their start.
         for (var isFirst = true; open.TryPop(out var page);)
         {
             if (page is Branch<T> branch)
@@ -98,7 +98,7 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
             {
                 if (!slots.KeyAt(i).Text.StartsWith(prefix, StringComparison.Ordinal))
                     yield break;
-                if (Shows(slots.ValueAt(i)))
+                if (IsVisible(slots.ValueAt(i)))
                     yield return KeyValuePair.Create(slots.KeyAt(i).Text, slots.ValueAt(i));
             }
             isFirst = false;
@@ -109,7 +109,7 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     {
         foreach (var leaf in Leaves())
             for (var i = 0; i < leaf.Slots.Count; i++)
-                if (Shows(leaf.Slots.ValueAt(i)))
+                if (IsVisible(leaf.Slots.ValueAt(i)))
                     yield return KeyValuePair.Create(leaf.Slots.KeyAt(i).Text, leaf.Slots.ValueAt(i));
     }
 
@@ -128,7 +128,7 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
         return false;
     }
 
-    private bool Shows(T value) => _filter is null || _filter(value);
+    private bool IsVisible(T value) => _filter is null || _filter(value);
 
     private IEnumerable<Leaf<T>> Leaves() => _root switch
     {

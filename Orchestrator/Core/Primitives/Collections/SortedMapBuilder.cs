@@ -2,15 +2,13 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Orchestrator.Core.Primitives.Collections;
 
-/// <summary>
-/// Changes a <see cref="SortedMap{T}"/>: pages that the map shares with others are copied once. For one thread.
-/// </summary>
+/// <summary>A copy-on-write builder for <see cref="SortedMap{T}"/>. Not thread-safe.</summary>
 public sealed class SortedMapBuilder<T>
 {
     private SortedMap<T>? _unchanged;
     private Page<T>? _root;
 
-    /// <summary>Of the pages that may be changed in place; null when all were handed out.</summary>
+    /// <summary>The owner token of pages that may be changed in place; null once all pages are shared.</summary>
     private object? _owner;
 
     internal SortedMapBuilder(SortedMap<T> map)
@@ -22,10 +20,10 @@ public sealed class SortedMapBuilder<T>
 
     public int Count { get; private set; }
 
-    /// <summary>The values as they are now, in the order of their keys; later changes do not touch them.</summary>
+    /// <summary>A snapshot of the values in key order.</summary>
     public IEnumerable<T> Values => ToImmutable().Values;
 
-    /// <exception cref="KeyNotFoundException">it is not there</exception>
+    /// <exception cref="KeyNotFoundException">the key is absent</exception>
     public T this[string key]
     {
         get => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"key '{key}' not found");
@@ -41,12 +39,12 @@ public sealed class SortedMapBuilder<T>
 
     public T GetValueOrDefault(string key, T fallback) => TryGetValue(key, out var value) ? value : fallback;
 
-    /// <returns>whether it was there</returns>
+    /// <returns>whether the key was present</returns>
     public bool Remove(string key)
     {
         var sought = new SortKey(key);
         if (_root is null || !SortedMap<T>.TryFind(_root, sought, out _))
-            return false; // looked up first: what is not there copies no page
+            return false; // checked first, so that an absent key copies no page
         BeginChange();
         _root = Without(_root, sought);
         while (_root is Branch<T> { Count: 1 } branch)
@@ -57,7 +55,7 @@ public sealed class SortedMapBuilder<T>
         return true;
     }
 
-    /// <summary>The map as it is now; the builder may be used further.</summary>
+    /// <summary>A snapshot of the map. The builder stays usable.</summary>
     public SortedMap<T> ToImmutable()
     {
         _owner = null;
@@ -90,7 +88,7 @@ public sealed class SortedMapBuilder<T>
         _root = new Branch<T>(_owner!, slots);
     }
 
-    /// <param name="second">what did not fit into the page any more</param>
+    /// <param name="second">the new right sibling if the page was split</param>
     private Page<T> With(Page<T> page, in SortKey key, T value, out Page<T>? second)
     {
         second = null;
@@ -118,7 +116,7 @@ public sealed class SortedMapBuilder<T>
         return leaf;
     }
 
-    /// <returns>the second half when all did not fit; what comes in order fills page after page</returns>
+    /// <returns>the right part if the page was split; appending keeps the left page full</returns>
     private static Slots<TValue>? Insert<TValue>(ref Slots<TValue> slots, int at, in SortKey key, TValue value)
     {
         if (slots.Count < PageSize.Most)
@@ -154,7 +152,7 @@ public sealed class SortedMapBuilder<T>
         return branch;
     }
 
-    /// <summary>Makes one page of this one and the next, when they fit.</summary>
+    /// <summary>Merges a page with the next one if both fit into one.</summary>
     private void Join(Branch<T> parent, int at)
     {
         if (at + 1 >= parent.Count)

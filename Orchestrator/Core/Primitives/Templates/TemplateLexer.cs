@@ -12,10 +12,10 @@ public enum TemplateTokenKind
     Punctuation,
 }
 
-/// <summary>A word of an action.</summary>
-/// <param name="Text">without the dot of a field, the dollar of a variable and the quotes of a text</param>
+/// <summary>A token inside an action.</summary>
+/// <param name="Text">without the dot of a field, the dollar of a variable or the quotes of a string</param>
 /// <param name="Position">in the whole template, from 0</param>
-/// <param name="Spaced">white space stands before it</param>
+/// <param name="Spaced">the token is preceded by white space</param>
 public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text, int Position, bool Spaced)
 {
     /// <summary>With its dot or dollar.</summary>
@@ -30,17 +30,17 @@ public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text,
 /// <param name="Position">where it begins, from 0</param>
 public abstract record TemplatePiece(int Position);
 
-/// <summary>It stands for itself.</summary>
+/// <summary>Literal text outside actions.</summary>
 public sealed record TemplatePlain(string Text, int Position) : TemplatePiece(Position);
 
-/// <summary>What is written between <c>{{</c> and <c>}}</c>.</summary>
-/// <param name="End">where its closing braces stand</param>
+/// <summary>The tokens between <c>{{</c> and <c>}}</c>.</summary>
+/// <param name="End">position of the closing braces</param>
 public sealed record TemplateAction(ImmutableArray<TemplateToken> Tokens, int Position, int End)
     : TemplatePiece(Position);
 
 /// <summary>
-/// How Go's text/template is written: cuts a template into plain text and actions, and an action into words; comments
-/// go, and so does white space beside a trim marker. <see cref="TemplateParser"/> interprets the words.
+/// Splits a Go text/template into literal text and actions, and actions into tokens. Drops comments and the white
+/// space next to trim markers. <see cref="TemplateParser"/> interprets the tokens.
 /// </summary>
 public sealed class TemplateLexer
 {
@@ -56,7 +56,7 @@ public sealed class TemplateLexer
 
     /// <param name="isPortable">accept only what released nodes accept. Otherwise a quoted string may contain line
     /// breaks and unknown escapes, and a comment ends with its action</param>
-    /// <exception cref="TemplateException">the template cannot be understood</exception>
+    /// <exception cref="TemplateException">the template is not valid</exception>
     public static ImmutableArray<TemplatePiece> Split(string text, bool isPortable) =>
         new TemplateLexer(text, isPortable).Split();
 
@@ -87,7 +87,7 @@ public sealed class TemplateLexer
 
     private bool IsComment() => _text.AsSpan(_at).TrimStart().StartsWith("/*", StringComparison.Ordinal);
 
-    /// <returns>whether white space behind it goes</returns>
+    /// <returns>whether to trim the white space after the comment</returns>
     private bool SkipComment(int open)
     {
         var end = _text.IndexOf("/*", _at, StringComparison.Ordinal) + 2;
@@ -213,8 +213,8 @@ public sealed class TemplateLexer
     }
 }
 
-/// <summary>A template cannot be understood or filled in. The message is for the user.</summary>
-/// <param name="position">index of the character it is about, from 0</param>
+/// <summary>A template cannot be parsed or expanded. The message is for the user.</summary>
+/// <param name="position">zero-based index of the offending character</param>
 public sealed class TemplateException(string problem, int position)
     : Exception($"{problem} (at character {position + 1})")
 {

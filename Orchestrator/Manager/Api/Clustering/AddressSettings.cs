@@ -4,13 +4,13 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
-/// <summary>What a cluster gives its networks from. It is chosen when the cluster is made, and never changes.</summary>
+/// <summary>The cluster's address pools, subnet size and data path port. Set at init and immutable.</summary>
 internal static class AddressSettings
 {
     private const uint FirstDataPort = 1024;
     private const uint LastDataPort = 49151;
 
-    /// <exception cref="ApiException">a value without a meaning</exception>
+    /// <exception cref="ApiException">a value is invalid</exception>
     public static ClusterSpec Read(SwarmInitDto dto, ClusterSpec spec)
     {
         var pools = Wire.Texts(dto.DefaultAddrPool);

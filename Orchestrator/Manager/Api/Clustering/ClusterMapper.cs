@@ -12,19 +12,19 @@ namespace Orchestrator.Manager.Api.Clustering;
 
 internal static class ClusterMapper
 {
-    /// <summary>Ten times as much as there is: beyond that it is a slip.</summary>
-    private const double MostOvercommit = 9;
+    /// <summary>Ten times the actual capacity. A higher value is assumed to be a typo.</summary>
+    private const double MaxOvercommit = 9;
 
-    /// <summary>What clients expect to read back although nothing here depends on it.</summary>
+    /// <summary>Reported only because clients expect it; nothing here depends on it.</summary>
     private const int ElectionTick = 10;
     private const int HeartbeatTick = 1;
 
     private const int MaxTaskHistory = 1000;
-    private static readonly TimeSpan ShortestHeartbeat = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestHeartbeat = TimeSpan.FromHours(1);
-    private static readonly TimeSpan ShortestLifetime = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MinHeartbeat = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MaxHeartbeat = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MinLifetime = TimeSpan.FromHours(1);
 
-    /// <param name="withTokens">only for the endpoint that exists to show them</param>
+    /// <param name="withTokens">true only for the endpoint that returns the join tokens</param>
     public static SwarmDto Write(Cluster cluster, ClusterTrust trust, bool withTokens) => new()
     {
         Id = cluster.Id.Value,
@@ -40,8 +40,8 @@ internal static class ClusterMapper
         JoinTokens = withTokens ? new() { Worker = cluster.WorkerToken, Manager = cluster.ManagerToken } : null,
     };
 
-    /// <summary>The spec with the changes that the request makes; 0 and absence keep what is there.</summary>
-    /// <exception cref="ApiException">a value without a meaning, or of something that is not available</exception>
+    /// <summary>Applies the request to the spec. Zero or missing values keep the current setting.</summary>
+    /// <exception cref="ApiException">a value is invalid or unsupported</exception>
     public static ClusterSpec Read(SwarmSpecDto dto, ClusterSpec current)
     {
         RefuseUnavailable(dto);
@@ -111,9 +111,9 @@ internal static class ClusterMapper
         if (!labels.TryGetValue(LabelNames.Overcommit, out var text))
             return 0;
         return double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
-            && share is >= 0 and <= MostOvercommit
+            && share is >= 0 and <= MaxOvercommit
             ? share
-            : throw ApiException.Bad($"label {LabelNames.Overcommit}: must be a number from 0 to {MostOvercommit}, "
+            : throw ApiException.Bad($"label {LabelNames.Overcommit}: must be a number from 0 to {MaxOvercommit}, "
                 + "such as 0.1 for 10% overcommit");
     }
 
@@ -132,10 +132,10 @@ internal static class ClusterMapper
         if (nanoseconds == 0)
             return null;
         var period = Wire.Time(nanoseconds, "Dispatcher.HeartbeatPeriod");
-        return period >= ShortestHeartbeat && period <= LongestHeartbeat
+        return period >= MinHeartbeat && period <= MaxHeartbeat
             ? period
-            : throw ApiException.Bad($"Dispatcher.HeartbeatPeriod: must be {ShortestHeartbeat.TotalSeconds} to "
-                + $"{LongestHeartbeat.TotalSeconds} seconds");
+            : throw ApiException.Bad($"Dispatcher.HeartbeatPeriod: must be {MinHeartbeat.TotalSeconds} to "
+                + $"{MaxHeartbeat.TotalSeconds} seconds");
     }
 
     private static TimeSpan? Lifetime(long nanoseconds)
@@ -143,10 +143,10 @@ internal static class ClusterMapper
         if (nanoseconds == 0)
             return null;
         var lifetime = nanoseconds < 0 ? TimeSpan.Zero : Wire.Time(nanoseconds, "CAConfig.NodeCertExpiry");
-        return lifetime >= ShortestLifetime
+        return lifetime >= MinLifetime
             ? lifetime
             : throw ApiException.Bad("minimum certificate expiry time is: 1h0m0s");
     }
 
-    private static ulong OrKeep(ulong? asked, ulong current) => asked is null or 0 ? current : asked.Value;
+    private static ulong OrKeep(ulong? requested, ulong current) => requested is null or 0 ? current : requested.Value;
 }

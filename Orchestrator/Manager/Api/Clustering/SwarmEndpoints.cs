@@ -16,7 +16,7 @@ internal sealed class SwarmEndpoints(ApiContext context)
         routes.MapGet("/swarm", InspectAsync).Requires(Verb.Read, "join-token");
         routes.MapPost("/swarm/update", UpdateAsync).Requires(Verb.Update, "cluster");
         routes.MapGet("/swarm/unlockkey", UnlockKeyAsync).Requires(Verb.Read, "encryption-key");
-        // What is about this host alone works without the other managers.
+        // These operations affect only this host, so they work without a quorum.
         routes.MapPost("/swarm/init", InitAsync).AnswersAlways().Requires(Verb.Create, "cluster");
         routes.MapPost("/swarm/join", JoinAsync).AnswersAlways().Requires(Verb.Create, "membership");
         routes.MapPost("/swarm/leave", LeaveAsync).AnswersAlways().Requires(Verb.Delete, "membership");

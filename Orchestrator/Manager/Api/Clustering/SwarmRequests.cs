@@ -4,18 +4,17 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
-/// <summary>Requests to become part of a cluster.</summary>
+/// <summary>Validates init and join requests.</summary>
 internal static class SwarmRequests
 {
-    /// <summary>What a new cluster has unless the request says otherwise.</summary>
-    private static readonly ClusterSpec Unsaid = new() { HeartbeatPeriod = Defaults.NewHeartbeatPeriod };
+    private static readonly ClusterSpec DefaultSpec = new() { HeartbeatPeriod = Defaults.NewHeartbeatPeriod };
 
     public static InitCommand Read(SwarmInitDto dto)
     {
         if (CaWrites.IsSupplied(dto.Spec?.CaConfig))
             throw ApiException.NotImplemented("CAConfig: a new cluster creates its own CA. Replace it afterwards: "
                 + "swarmnet ca --rotate --ca-cert FILE --ca-key FILE");
-        var spec = ClusterMapper.Read(dto.Spec ?? new SwarmSpecDto(), Unsaid);
+        var spec = ClusterMapper.Read(dto.Spec ?? new SwarmSpecDto(), DefaultSpec);
         return new InitCommand
         {
             ListenAddress = dto.ListenAddr ?? "",
@@ -45,7 +44,7 @@ internal static class SwarmRequests
         };
     }
 
-    /// <summary>An address or an interface of this host; which ones there are is known there.</summary>
+    /// <summary>Checks only the syntax. The local node checks that the address or interface exists.</summary>
     private static string DataPathAddress(string? text)
     {
         if (string.IsNullOrEmpty(text))

@@ -5,7 +5,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Api.Clustering;
 
-/// <summary>Reads the CA's certificate once, not for each node of each poll.</summary>
+/// <summary>Caches the parsed CA certificate across nodes and requests.</summary>
 internal sealed class TlsInfoMapper
 {
     private volatile ClusterTrust _last = new("", "");

@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>The words of the API for the model's enumerations.</summary>
+/// <summary>Converts between the model's enums and their API strings.</summary>
 internal static class ApiWords
 {
     public static NodeRole Role(string? word) => word switch
@@ -117,7 +117,7 @@ internal static class ApiWords
 
     public static PublishMode PublishModeOf(string? word, string field) => word switch
     {
-        // Many a file says overlay, and Docker takes it for the usual one.
+        // Many stack files use "overlay", which Docker treats as the default mode.
         null or "" or "ingress" or "overlay" => PublishMode.Ingress,
         "host" => PublishMode.Host,
         _ => throw Unknown(field, word, "ingress, host"),

@@ -5,13 +5,13 @@ using Orchestrator.Manager.Clustering;
 namespace Orchestrator.Manager.Api.Common;
 
 /// <summary>
-/// Refuses what an older manager could not read, while there is one. See <see cref="StateSnapshot.Level"/>.
+/// Rejects changes that an older manager in the cluster could not read. See <see cref="StateSnapshot.Level"/>.
 /// </summary>
 internal static class ClusterLevel
 {
-    /// <param name="format">that the change needs, see <see cref="Formats"/></param>
-    /// <param name="what">is refused, in the plural: <c>networks</c></param>
-    /// <exception cref="ApiException">the managers do not write that format yet; says because of which one</exception>
+    /// <param name="format">the format that the change needs; see <see cref="Formats"/></param>
+    /// <param name="what">the feature's name in the plural, such as <c>networks</c></param>
+    /// <exception cref="ApiException">the format is not enabled yet; names the blocking managers</exception>
     public static void Require(
         ManagerContext manager, int format, string what, string code = ErrorCodes.UpgradeRequired)
     {

@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>How large a spec may be. Without limits one request could stop a cluster.</summary>
+/// <summary>Size limits for specs, so that a single request cannot overload the cluster.</summary>
 internal static class Limits
 {
     public const int NameLength = 63;
@@ -15,6 +15,6 @@ internal static class Limits
     public const int Mounts = 1000;
     public const int Constraints = 256;
 
-    /// <summary>Of a registry's credentials, as base64.</summary>
+    /// <summary>The length of base64-encoded registry credentials.</summary>
     public const int RegistryAuth = 16 * 1024;
 }

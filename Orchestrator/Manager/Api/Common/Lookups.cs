@@ -4,10 +4,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>Finds what a user names: exact id, else exact name, else a unique beginning of an id.</summary>
+/// <summary>Resolves a user's reference to an object: by exact id, then exact name, then unique id prefix.</summary>
 internal static class Lookups
 {
-    private const int MostNamed = 5;
+    private const int MaxListed = 5;
 
     public static T Find<T>(StateSnapshot state, StoredKind<T> kind, string text) where T : class, IStoreObject =>
         state.All(kind).GetValueOrDefault(text) ?? state.Named(kind, text)
@@ -15,7 +15,7 @@ internal static class Lookups
 
     public static Service Service(StateSnapshot state, string text) => Find(state, StoredKinds.Services, text);
 
-    /// <summary>A network of the cluster, not one of a node's own.</summary>
+    /// <summary>Finds a cluster network, not a node-local one.</summary>
     public static SwarmNetwork Network(StateSnapshot state, string text) => Find(state, StoredKinds.Networks, text);
 
     public static bool HasNetwork(StateSnapshot state, string text) =>
@@ -25,7 +25,7 @@ internal static class Lookups
 
     public static Config Config(StateSnapshot state, string text) => Find(state, StoredKinds.Configs, text);
 
-    /// <summary>A hook for events.</summary>
+    /// <summary>Finds an event webhook.</summary>
     public static Hook Hook(StateSnapshot state, string text) => Find(state, StoredKinds.Hooks, text);
 
     public static ServiceHook ServiceHook(StateSnapshot state, string text) =>
@@ -44,7 +44,7 @@ internal static class Lookups
         };
     }
 
-    /// <summary>A name is <c>web.1</c>: of the tasks in that slot the one that is wanted, or else the newest.</summary>
+    /// <summary>A name such as <c>web.1</c> selects the slot's desired task, or else its newest one.</summary>
     public static ServiceTask Task(StateSnapshot state, string text) =>
         state.Tasks.GetValueOrDefault(text) ?? InSlot(state, text) ?? ByPrefix("task", text, state.Tasks);
 
@@ -77,10 +77,10 @@ internal static class Lookups
 
     private static ApiException Ambiguous<T>(string kind, string text, T[] found) where T : IStoreObject
     {
-        var some = string.Join(", ", found.Take(MostNamed).Select(one => Describe(one)));
-        var more = found.Length > MostNamed ? ", …" : "";
+        var some = string.Join(", ", found.Take(MaxListed).Select(one => Describe(one)));
+        var more = found.Length > MaxListed ? ", …" : "";
         return ApiException.Bad($"{kind} {text} is ambiguous ({found.Length} matches found): {some}{more}. Specify one "
-            + $"by its ID{Leftover(found)}");
+            + $"by its ID{StaleNodeHint(found)}");
     }
 
     private static string Describe(IStoreObject one) => one switch
@@ -90,10 +90,8 @@ internal static class Lookups
         _ => one.Key,
     };
 
-    /// <summary>
-    /// A host that left and joined again is another node, and the old one stays until somebody removes it.
-    /// </summary>
-    private static string Leftover<T>(T[] found)
+    /// <summary>A host that rejoined is a new node, and its old node remains until a user removes it.</summary>
+    private static string StaleNodeHint<T>(T[] found)
     {
         var nodes = found.OfType<Node>().ToLookup(node => node.IsDown);
         return nodes[true].FirstOrDefault() is { } lost

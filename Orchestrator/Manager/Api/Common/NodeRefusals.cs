@@ -4,7 +4,7 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>What is refused because of this node's part in a cluster, in the words that scripts know.</summary>
+/// <summary>Errors caused by this node's role or membership. Scripts match on their exact wording.</summary>
 internal static class NodeRefusals
 {
     public const string NoLeader = "The swarm does not have a leader. It's possible that too few managers are online. "
@@ -34,7 +34,7 @@ internal static class NodeRefusals
 
     private const string Suppress = "Use `--force` to suppress this message.";
 
-    /// <summary>A manager that cannot serve yet says why it cannot.</summary>
+    /// <summary>For a manager that cannot serve yet, the error gives the reason.</summary>
     public static ApiException NotManager(LocalNodeStatus status) => status.Role switch
     {
         LocalNodeRole.Inactive => ApiException.Unavailable(NotInSwarm, ErrorCodes.NotInCluster),
@@ -50,11 +50,11 @@ internal static class NodeRefusals
             throw AlreadyMember();
     }
 
-    /// <param name="detail">a further sentence</param>
+    /// <param name="detail">appended to the message</param>
     public static ApiException AlreadyMember(string detail = "") =>
         ApiException.Unavailable($"{AlreadyPart} {detail}".TrimEnd(), ErrorCodes.AlreadyInCluster);
 
-    /// <summary>For a new cluster by force, which begins with what a manager has; it may be without a leader.</summary>
+    /// <summary>For <c>--force-new-cluster</c>, which needs a manager's state but no leader.</summary>
     public static void RequireManager(LocalNodeStatus status)
     {
         if (status.IsLocked)
@@ -82,7 +82,7 @@ internal static class NodeRefusals
                 group is { Members.Length: 1 } ? ErrorCodes.LastManagerCannotLeave : ErrorCodes.ManagerCannotLeave);
     }
 
-    /// <summary>Whoever just leaves stays a member that does not answer if the others cannot agree on it.</summary>
+    /// <summary>A manager that leaves remains an unreachable member if its removal cannot be committed.</summary>
     private static string Leaving(LocalNodeStatus status, GroupStatus? group) => group switch
     {
         null => LeavingManager + Suppress,

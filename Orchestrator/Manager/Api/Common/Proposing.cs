@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Common;
 
 internal static class Proposing
 {
-    /// <summary>Other writers may win a few times in a row; not for ever.</summary>
+    /// <summary>The retry limit for conflicts with concurrent writers.</summary>
     public const int Attempts = 20;
 
     /// <summary>The leader's own writes win every race against a follower's for as long as they keep coming.</summary>
@@ -32,8 +32,8 @@ internal static class Proposing
         this ManagerContext manager, Transaction transaction, CancellationToken ct) =>
         (await ProposeAsync(manager.Proposer, transaction, ct)).Accepted;
 
-    /// <summary>Decides again on the newest state until the decision is accepted.</summary>
-    /// <param name="decide">no change: there is nothing to do; may throw an <see cref="ApiException"/></param>
+    /// <summary>Recomputes the changes from the latest state and retries until they are accepted.</summary>
+    /// <param name="decide">returns no changes if there is nothing to do; may throw <see cref="ApiException"/></param>
     /// <returns>the warnings of admission plugins, and those about dependent services</returns>
     public static async Task<IReadOnlyList<string>> UntilAcceptedAsync(
         this ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, CancellationToken ct,
@@ -43,10 +43,10 @@ internal static class Proposing
         IReadOnlyList<Cutoff> cutoffs = [];
         for (var round = 0; round < Attempts; round++)
         {
-            var pending = await InTurnAsync(manager, DecideAndCompare, reviews, attempts, ct);
+            var pending = await RetryUnderLockAsync(manager, DecideAndCompare, reviews, attempts, ct);
             if (pending.IsEmpty)
                 return [.. reviews.Warnings, .. CutoffWarnings.Of(manager.Caller, cutoffs)];
-            // Outside of the turn, so that a slow plugin delays no other write of the namespace.
+            // Outside the namespace's lock, so that a slow plugin delays no other write.
             await reviews.RunAsync(pending, ct);
         }
         throw ApiException.Unavailable("the service keeps being modified during its review: try again");
@@ -60,21 +60,21 @@ internal static class Proposing
     }
 
     /// <inheritdoc cref="RetryAsync"/>
-    private static async Task<ImmutableArray<SpecReview>> InTurnAsync(
+    private static async Task<ImmutableArray<SpecReview>> RetryUnderLockAsync(
         ManagerContext manager, Func<StateSnapshot, IEnumerable<Change>> decide, PluginReviews reviews, int attempts,
         CancellationToken ct)
     {
         if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
             return await RetryAsync(manager, decide, reviews, attempts, ct);
-        var turn = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
-        await turn.WaitAsync(ct);
+        var gate = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
+        await gate.WaitAsync(ct);
         try
         {
             return await RetryAsync(manager, decide, reviews, Math.Max(attempts, AttemptsOnSharedRow), ct);
         }
         finally
         {
-            turn.Release();
+            gate.Release();
         }
     }
 

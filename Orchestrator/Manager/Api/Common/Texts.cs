@@ -2,12 +2,10 @@ using System.Text;
 
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>Checks of simple texts. Arguments, files and environments of Linux end at a zero byte.</summary>
+/// <summary>Validates strings. On Linux, a NUL byte terminates arguments, paths and environment values.</summary>
 internal static class Texts
 {
-    /// <param name="before">
-    /// labels that are stored: what older versions took must not be in the way of other changes
-    /// </param>
+    /// <param name="before">the stored labels; values accepted by older versions must not block other changes</param>
     public static void Labels(
         string field, IReadOnlyDictionary<string, string> labels, IReadOnlyDictionary<string, string>? before = null)
     {
@@ -34,7 +32,7 @@ internal static class Texts
             throw ApiException.Bad($"{field}: the value of '{name}' contains a control character");
     }
 
-    /// <summary>Without what terminals obey and nobody sees.</summary>
+    /// <summary>Rejects control characters, which are invisible and interpreted by terminals.</summary>
     public static void Plain(string field, string text)
     {
         if (text.Any(char.IsControl))
@@ -54,7 +52,7 @@ internal static class Texts
             NoZero(field, text);
     }
 
-    /// <summary>Names without spaces and the like: capabilities, sysctls, limits.</summary>
+    /// <summary>Validates a name without white space, such as a capability, sysctl or ulimit.</summary>
     public static void Word(string field, string text)
     {
         if (text.Length == 0 || text.Any(c => char.IsWhiteSpace(c) || char.IsControl(c)))

@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>Simple values between contracts (absent = null) and model (absent = empty).</summary>
+/// <summary>Converts simple values between contracts (absent = null) and the model (absent = empty).</summary>
 internal static class Wire
 {
     private const int NanosecondsInTick = 100;
@@ -28,7 +28,7 @@ internal static class Wire
         where TFrom : class, new() =>
         list is null or [] ? [] : [.. list.Select(item => map(item ?? new TFrom()))];
 
-    /// <summary>Nanoseconds as time; a part of a tick counts as a whole one: little is not nothing.</summary>
+    /// <summary>Rounds up to a whole tick, so that a tiny duration does not become zero.</summary>
     public static TimeSpan Time(long nanoseconds, string field)
     {
         if (nanoseconds < 0)

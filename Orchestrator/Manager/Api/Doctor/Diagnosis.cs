@@ -3,24 +3,24 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>What the facts mean. Pure.</summary>
+/// <summary>Turns host facts into findings. Pure.</summary>
 public static class Diagnosis
 {
     private const long MiB = 1024 * 1024;
-    private const long LeastFree = 256 * MiB;
-    private const long LittleFree = 1024 * MiB;
-    private const int LittlePercent = 10;
+    private const long CriticalFree = 256 * MiB;
+    private const long LowFree = 1024 * MiB;
+    private const int LowPercent = 10;
 
-    /// <summary>A manager holds a connection of each node, and files.</summary>
-    private const long FewOpenFiles = 4096;
+    /// <summary>A manager holds one connection per node, in addition to its files.</summary>
+    private const long MinOpenFiles = 4096;
 
-    /// <summary>A change waits for two of these at least, one after the other with others before it.</summary>
+    /// <summary>A write waits for at least two flushes, and queues behind earlier ones.</summary>
     private static readonly TimeSpan SlowFlush = TimeSpan.FromMilliseconds(25);
 
-    /// <summary>Elections begin after a second of silence.</summary>
-    private static readonly TimeSpan HopelessFlush = TimeSpan.FromMilliseconds(500);
+    /// <summary>An election starts after one second without a heartbeat.</summary>
+    private static readonly TimeSpan CriticalFlush = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>In the order they are shown: what stops the cluster comes first.</summary>
+    /// <summary>In display order: checks that can stop the cluster come first.</summary>
     public static ImmutableArray<Finding> Of(HostFacts facts) =>
     [
         OfNode(facts),
@@ -64,7 +64,7 @@ public static class Diagnosis
             CultureInfo.InvariantCulture, $"a write is durable after {flush.TotalMilliseconds:0.0} ms");
         if (flush < SlowFlush)
             return new Finding(Severity.Ok, "flush", what);
-        return new Finding(flush < HopelessFlush ? Severity.Warn : Severity.Error, "flush", what,
+        return new Finding(flush < CriticalFlush ? Severity.Warn : Severity.Error, "flush", what,
             "every cluster change waits for the disk, and a manager this slow may lose leadership",
             $"put {disk.Directory} on a local SSD that nothing else writes to");
     }
@@ -74,8 +74,8 @@ public static class Diagnosis
         var percent = 100.0 * disk.FreeBytes / disk.TotalBytes;
         var what = string.Create(
             CultureInfo.InvariantCulture, $"{disk.FreeBytes / MiB} MiB ({percent:0} %) are free at {disk.Directory}");
-        var severity = disk.FreeBytes < LeastFree ? Severity.Error
-            : disk.FreeBytes < LittleFree || percent < LittlePercent ? Severity.Warn
+        var severity = disk.FreeBytes < CriticalFree ? Severity.Error
+            : disk.FreeBytes < LowFree || percent < LowPercent ? Severity.Warn
             : Severity.Ok;
         return severity == Severity.Ok
             ? new Finding(severity, "space", what)
@@ -96,7 +96,7 @@ public static class Diagnosis
                 "other nodes reject this node",
                 "correct the clock if it is wrong; otherwise restart the daemon on a manager\n"
                 + $"on a worker, {ContactDiagnosis.Rejoin}");
-        // Renewal begins between 50 and 80 % of its time: so late it has failed for some time.
+        // Renewal starts at 50 to 80 % of the lifetime, so by now it has been failing for some time.
         return left < (certificate.NotAfter - certificate.NotBefore) / 5
             ? new Finding(Severity.Warn, "certificate", $"this node's certificate expires at {until} UTC",
                 "renewal is overdue, and other nodes reject this node once the certificate expires",
@@ -117,7 +117,7 @@ public static class Diagnosis
             yield return new Finding(Severity.Warn, "cgroups", "this host uses cgroup v1",
                 "container engines and systemd are dropping cgroup v1, and its memory limits are less accurate",
                 "boot with systemd.unified_cgroup_hierarchy=1");
-        if (facts.Engine.OpenFiles is { } files && files < FewOpenFiles)
+        if (facts.Engine.OpenFiles is { } files && files < MinOpenFiles)
             yield return new Finding(Severity.Warn, "files", $"the daemon is limited to {files} open files",
                 "each cluster node and each log reader needs a file descriptor",
                 "set LimitNOFILE=65536 in the daemon's systemd unit, or run ulimit -n 65536 before starting it");

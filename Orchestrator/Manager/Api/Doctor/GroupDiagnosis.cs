@@ -3,10 +3,10 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>What the facts about the managers' group mean. Pure.</summary>
+/// <summary>Turns facts about the Raft group into findings. Pure.</summary>
 internal static class GroupDiagnosis
 {
-    /// <summary>Certificates and times shown stand up to more; whoever reads logs of two hosts does not.</summary>
+    /// <summary>Certificates tolerate more skew, but this much makes logs of two hosts hard to correlate.</summary>
     private static readonly TimeSpan SmallSkew = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan LargeSkew = TimeSpan.FromMinutes(5);
@@ -67,11 +67,11 @@ internal static class GroupDiagnosis
 
     private static Finding OfClock(string address, PeerAnswer answer)
     {
-        var surely = answer.Ahead.Duration() - (answer.RoundTrip / 2);
+        var minSkew = answer.Ahead.Duration() - (answer.RoundTrip / 2);
         var direction = answer.Ahead > TimeSpan.Zero ? "ahead of" : "behind";
-        if (surely < SmallSkew)
+        if (minSkew < SmallSkew)
             return new Finding(Severity.Ok, "clock", $"the clock of {address} is in sync with this host's");
-        return new Finding(surely < LargeSkew ? Severity.Warn : Severity.Error, "clock",
+        return new Finding(minSkew < LargeSkew ? Severity.Warn : Severity.Error, "clock",
             string.Create(CultureInfo.InvariantCulture,
                 $"the clock of {address} is {answer.Ahead.Duration().TotalSeconds:0.0} s {direction} this host's"),
             "restart delays and displayed times are off by that amount, and certificates may be accepted too early or "

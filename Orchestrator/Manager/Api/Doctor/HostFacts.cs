@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>What was found out about this host and its part in a cluster. Null where it does not apply.</summary>
+/// <summary>Diagnostic facts about this host and its membership. A property is null if it does not apply.</summary>
 public sealed record HostFacts
 {
     public DateTimeOffset Now { get; init; }
@@ -19,10 +19,10 @@ public sealed record HostFacts
     /// <summary>A manager's advertised address, if it does not lead to this host; otherwise empty.</summary>
     public string LostAddress { get; init; } = "";
 
-    /// <summary>Of a manager.</summary>
+    /// <summary>Set only on a manager.</summary>
     public GroupFacts? Group { get; init; }
 
-    /// <summary>Where tasks or published ports use networks.</summary>
+    /// <summary>Set if tasks or published ports use networks.</summary>
     public NetworkFacts? Networks { get; init; }
 
     public DiscoveryFacts? Discovery { get; init; }
@@ -38,24 +38,24 @@ public sealed record DisconnectionFacts(string Manager, string Error, bool IsClo
 /// <param name="Commands">add the rules that the node lacks</param>
 public sealed record FirewallFacts(string Name, IReadOnlyList<string> Commands);
 
-/// <summary>The disk below the data directory.</summary>
+/// <summary>The disk that holds the data directory.</summary>
 public sealed record DiskFacts
 {
     public required string Directory { get; init; }
 
     public long FreeBytes { get; init; }
 
-    /// <summary>0: it could not be found out.</summary>
+    /// <summary>0 if unknown.</summary>
     public long TotalBytes { get; init; }
 
-    /// <summary>Median of one small write that is durable; null when it could not be made.</summary>
+    /// <summary>The median latency of a small durable write; null if writing failed.</summary>
     public TimeSpan? Flush { get; init; }
 
     /// <summary>Why a write could not be made durable; empty when it could.</summary>
     public string Error { get; init; } = "";
 }
 
-/// <summary>What starts tasks here, and the kernel below it.</summary>
+/// <summary>The task runtime and the kernel.</summary>
 public sealed record EngineFacts
 {
     /// <summary><c>docker</c> or <c>process</c>; empty when none could be chosen.</summary>
@@ -79,17 +79,17 @@ public sealed record EngineFacts
 
 public sealed record CertificateFacts(DateTimeOffset NotBefore, DateTimeOffset NotAfter);
 
-/// <summary>The managers' group as this member sees it.</summary>
+/// <summary>This member's view of the Raft group.</summary>
 public sealed record GroupFacts
 {
     public int Voters { get; init; }
 
-    /// <summary>Voters that take part now, this one included.</summary>
+    /// <summary>The number of reachable voters, including this one.</summary>
     public int Reachable { get; init; }
 
     public bool HasLeader { get; init; }
 
-    /// <summary>This member lost data that it had acknowledged; empty when it did not.</summary>
+    /// <summary>Describes acknowledged data that this member lost; empty if none.</summary>
     public string LostData { get; init; } = "";
 
     public ImmutableArray<PeerFacts> Peers { get; init; } = [];
@@ -100,17 +100,17 @@ public sealed record PeerFacts
 {
     public required string Address { get; init; }
 
-    /// <summary>From here.</summary>
+    /// <summary>Whether this host can reach the peer.</summary>
     public bool IsReachable { get; init; }
 
-    /// <summary>Why it is not; empty when nothing is known.</summary>
+    /// <summary>Why the peer is unreachable; empty if unknown.</summary>
     public string Problem { get; init; } = "";
 
-    /// <summary>What it answered; null when it was not asked or did not answer.</summary>
+    /// <summary>The probe result; null if the peer was not probed or did not respond.</summary>
     public PeerAnswer? Answer { get; init; }
 }
 
-/// <param name="ReachesUs">its messages have a connection to this manager</param>
-/// <param name="Ahead">how far its clock is ahead of ours, if the answer took as long as the question</param>
-/// <param name="RoundTrip">how long question and answer took: the clocks are compared no better than half of it</param>
+/// <param name="ReachesUs">the peer has a connection to this manager</param>
+/// <param name="Ahead">how far the peer's clock is ahead of this host's, assuming symmetric latency</param>
+/// <param name="RoundTrip">the probe's round-trip time; the clock offset is accurate to half of it</param>
 public sealed record PeerAnswer(bool ReachesUs, TimeSpan Ahead, TimeSpan RoundTrip);

@@ -6,15 +6,15 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>What the cluster's state tells about its networks. Pure.</summary>
+/// <summary>Diagnoses the cluster's networks from its state. Pure.</summary>
 internal static class NetworkDiagnosis
 {
     private const int FullPercent = 100;
 
-    /// <summary>Whoever hears it from here on has time to do something.</summary>
+    /// <summary>Warns early enough for the operator to react.</summary>
     private const int NearlyFullPercent = 90;
 
-    private const int MostNamed = 10;
+    private const int MaxListed = 10;
 
     /// <summary>Only route conflicts for a cluster that uses no networks.</summary>
     public static IEnumerable<Finding> Of(StateSnapshot state)
@@ -48,7 +48,7 @@ internal static class NetworkDiagnosis
                 "remove unused networks (swarmnet network prune), or choose subnets outside the pool with --subnet");
     }
 
-    /// <summary>Null while there are enough.</summary>
+    /// <summary>Null while the network has enough free addresses.</summary>
     private static Finding? OfAddresses(StateSnapshot state, SwarmNetwork network)
     {
         var all = (long)UInt128.Min(AddressSpace.Of(network).Count, long.MaxValue);
@@ -90,21 +90,21 @@ internal static class NetworkDiagnosis
                 "such nodes get no tasks that use a network, and their published ports reach no tasks",
                 "upgrade swarmnet on each listed node");
         var encrypted = state.Networks.Values.Where(network => network.Spec.IsEncrypted).ToArray();
-        var open = OpenNodes.Of(state);
-        if (encrypted.Length > 0 && open.Length > 0)
+        var unencrypted = OpenNodes.Of(state);
+        if (encrypted.Length > 0 && unencrypted.Length > 0)
             yield return new Finding(Severity.Error, "encryption",
-                $"{OpenNodes.Describe(open)}, and network{(encrypted.Length == 1 ? "" : "s")} {string.Join(
-                    ", ", encrypted.Take(MostNamed).Select(network => network.UniqueName))} must be encrypted",
+                $"{OpenNodes.Describe(unencrypted)}, and network{(encrypted.Length == 1 ? "" : "s")} {string.Join(
+                    ", ", encrypted.Take(MaxListed).Select(network => network.UniqueName))} must be encrypted",
                 "tasks on such a network wait until every node can encrypt", OpenNodes.Remedy);
     }
 
-    /// <summary>A block that is smaller than a subnet takes a whole one: nobody else gets the rest of it.</summary>
+    /// <summary>A block smaller than a subnet counts as a whole one, because the rest cannot be allocated.</summary>
     private static long SubnetsIn(AddressBlock block, int size) => 1L << Math.Max(0, size - block.Prefix);
 
     private static int Percent(long used, long all) => all == 0 ? FullPercent : (int)(used * FullPercent / all);
 
     private static string Names(Node[] nodes) =>
         (nodes.Length == 1 ? "node " : "nodes ")
-        + string.Join(", ", nodes.Take(MostNamed).Select(node => node.Description.Hostname))
-        + (nodes.Length > MostNamed ? $" and {nodes.Length - MostNamed} more" : "");
+        + string.Join(", ", nodes.Take(MaxListed).Select(node => node.Description.Hostname))
+        + (nodes.Length > MaxListed ? $" and {nodes.Length - MaxListed} more" : "");
 }

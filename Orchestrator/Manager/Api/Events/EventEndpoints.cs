@@ -10,7 +10,7 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Api.Events;
 
-/// <summary>What happens in the cluster, and what has happened within the last day.</summary>
+/// <summary>Streams live cluster events and those of the last day.</summary>
 internal sealed class EventEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/events", StreamAsync).Requires(Verb.Read, "event");
@@ -23,30 +23,30 @@ internal sealed class EventEndpoints(ApiContext context)
             await context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct));
             return;
         }
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var engines = new EngineEventFollower(http, context, one => writer.WriteAsync(
-            buffer => Respond.Write(buffer, one, JsonTreeContext.Default.JsonNode), life.Token));
+            buffer => Respond.Write(buffer, one, JsonTreeContext.Default.JsonNode), lifetime.Token));
         List<Task> sources = [];
         try
         {
-            await engines.StartAsync(life.Token);
+            await engines.StartAsync(lifetime.Token);
             sources.Add(context.Manager is null
                 ? writer.BeginAsync()
                 : context.WhileManagerAsync(http, (manager, ct) => StreamAsync(http, manager, writer, ct)));
-            sources.Add(engines.RunAsync(life.Token));
+            sources.Add(engines.RunAsync(lifetime.Token));
             await foreach (var source in Task.WhenEach(sources))
                 await source;
         }
         catch (Exception e) when (e is not OperationCanceledException && sources.Count > 0)
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             if (!sources[0].IsCompleted)
                 http.Abort(); // ends the cluster's events
             throw;
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await Task.WhenAll(sources).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await engines.EndedAsync();
         }
@@ -73,7 +73,7 @@ internal sealed class EventEndpoints(ApiContext context)
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
-            // The time that the client named has come: a normal end.
+            // The requested end time was reached.
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class EventEndpoints(ApiContext context)
         && (until is null || one.Type == EventMapper.Daemon
             || one.TimeNano <= Wire.Nanoseconds(until.Value - DateTimeOffset.UnixEpoch));
 
-    /// <summary>Cancelled at that moment; never when there is none.</summary>
+    /// <summary>Cancels at the given time, or never if it is null.</summary>
     private static CancellationTokenSource EndAt(DateTimeOffset? until, TimeProvider time)
     {
         if (until is not { } end)

@@ -5,12 +5,12 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Api.Events;
 
-/// <summary>The cluster's events as clients get them.</summary>
+/// <summary>Streams cluster events in their API form.</summary>
 internal static class EventStream
 {
     /// <summary>
-    /// Those behind that place, and then each as it comes. Where some are not kept any more, an event says so, with the
-    /// time from which on there are all.
+    /// Yields the events after the cursor, then follows new ones. If some are no longer retained, a gap event gives
+    /// the time from which the history is complete.
     /// </summary>
     public static async IAsyncEnumerable<IReadOnlyList<EventDto>> FollowAsync(
         ManagerContext manager, EventPlace place, [EnumeratorCancellation] CancellationToken ct)

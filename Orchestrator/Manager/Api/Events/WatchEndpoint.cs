@@ -11,17 +11,17 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Events;
 
-/// <summary>The nodes and the caller's namespace as server-sent events: how it is, and then each change.</summary>
+/// <summary>Streams the nodes and the caller's namespace as server-sent events: a snapshot, then changes.</summary>
 internal sealed class WatchEndpoint(ApiContext context)
 {
-    /// <summary>What happens within this time comes together.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    /// <summary>Changes within this interval are sent as one message.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>For a client to take one message: who reads nothing keeps all of it in memory.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    /// <summary>Per message. A client that does not read would keep the whole message in memory.</summary>
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Pauses without news after which a sign of life is sent: 15 s.</summary>
-    private const int Silence = 75;
+    /// <summary>The number of idle intervals between keep-alives: 15 s.</summary>
+    private const int KeepAliveTicks = 75;
 
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet(
         "/swarmnet/v1/watch", http => context.WhileManagerAsync(http, (manager, ct) => FollowAsync(http, manager, ct)))
@@ -31,7 +31,7 @@ internal sealed class WatchEndpoint(ApiContext context)
     {
         http.Response.Headers.CacheControl = "no-store";
         await Respond.BeginAsync(http, "text/event-stream");
-        using var timer = new PeriodicTimer(Pause, manager.Time);
+        using var timer = new PeriodicTimer(Interval, manager.Time);
         var (state, group) = (manager.State, manager.Group.Status);
         await SendAsync(http, WatchMapper.Whole(state, Mapper(state, group), manager.Time.GetUtcNow()), manager.Time);
         var silent = 0;
@@ -39,10 +39,10 @@ internal sealed class WatchEndpoint(ApiContext context)
         {
             var change = manager.Store.ChangeSince(state.Index);
             var next = manager.Group.Status;
-            var isOther = !next.IsSameAs(group);
-            if (change is null && !isOther)
+            var groupChanged = !next.IsSameAs(group);
+            if (change is null && !groupChanged)
             {
-                if (++silent % Silence == 0)
+                if (++silent % KeepAliveTicks == 0)
                     await WriteAsync(http, ": \n\n"u8.ToArray(), manager.Time);
                 continue;
             }
@@ -53,7 +53,7 @@ internal sealed class WatchEndpoint(ApiContext context)
                     .Where(key => Has(state, key) || Has(now, key)),
             ];
             await SendAsync(http, WatchMapper.Between(
-                state, now, keys, Mapper(now, next), isOther, manager.Time.GetUtcNow()), manager.Time);
+                state, now, keys, Mapper(now, next), groupChanged, manager.Time.GetUtcNow()), manager.Time);
             (state, group, silent) = (now, next, 0);
         }
     }
@@ -75,8 +75,8 @@ internal sealed class WatchEndpoint(ApiContext context)
 
     private static async Task WriteAsync(HttpContext http, ReadOnlyMemory<byte> bytes, TimeProvider time)
     {
-        using var limit = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, limit.Token);
-        await http.Response.BodyWriter.WriteAsync(bytes, either.Token);
+        using var limit = new CancellationTokenSource(WriteTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, limit.Token);
+        await http.Response.BodyWriter.WriteAsync(bytes, linked.Token);
     }
 }

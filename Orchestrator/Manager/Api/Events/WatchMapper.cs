@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Events;
 
-/// <summary>For those who watch: the first state whole, then what is otherwise in each later one. Pure.</summary>
+/// <summary>Builds watch messages: a full snapshot, then the difference for each later state. Pure.</summary>
 internal static class WatchMapper
 {
     public static WatchDto Whole(StateSnapshot state, NodeMapper nodes, DateTimeOffset now) => new()
@@ -21,15 +21,15 @@ internal static class WatchMapper
         Reserved = [.. state.Nodes.Values.Select(node => Reserved(state, node.Id))],
     };
 
-    /// <param name="keys">of all objects that may be otherwise</param>
-    /// <param name="allNodes">what is said of managers may have changed without their rows</param>
+    /// <param name="keys">the keys of all objects that may have changed</param>
+    /// <param name="allNodes">manager status may have changed although the node records did not</param>
     public static WatchDto Between(
         StateSnapshot before, StateSnapshot state, IReadOnlyCollection<ChangedKey> keys, NodeMapper nodes,
         bool allNodes, DateTimeOffset now)
     {
         ServiceTask[] tasks = [.. Found(keys, Table.Tasks, state.Tasks.GetValueOrDefault)];
         Node[] changed = [.. Found(keys, Table.Nodes, state.Nodes.GetValueOrDefault)];
-        // Its status counts its tasks, and those on lost nodes do not count.
+        // A service's status counts its tasks, excluding those on lost nodes.
         var services = keys.Where(key => key.Table is Table.Services or Table.Autoscalers)
             .Select(key => new ServiceId(key.Key))
             .Concat(tasks.Select(task => task.ServiceId))
@@ -66,7 +66,7 @@ internal static class WatchMapper
         _ => null,
     };
 
-    /// <summary>What is too large or too seldom asked for to be told to all.</summary>
+    /// <summary>Kinds that are too large or too rarely needed to send in full to every watcher.</summary>
     private static string? ListOf(Table table) => table switch
     {
         Table.Networks => "network",

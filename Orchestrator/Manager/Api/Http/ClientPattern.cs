@@ -2,14 +2,14 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Manager.Api.Http;
 
-/// <summary>Regular expressions that clients send: none of them can keep a processor busy.</summary>
+/// <summary>Parses client-supplied regular expressions without backtracking, to prevent ReDoS.</summary>
 internal static class ClientPattern
 {
-    /// <summary>For one text. The engine takes time linear in it: only a machine that hangs needs this.</summary>
+    /// <summary>The timeout per match. Matching takes linear time, so only a stalled host reaches it.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
-    /// <param name="problem">why it is none; else empty</param>
-    /// <returns>null when it is none</returns>
+    /// <param name="problem">the parse error, or empty</param>
+    /// <returns>null if the pattern is invalid</returns>
     public static Regex? TryParse(string text, out string problem)
     {
         problem = "";

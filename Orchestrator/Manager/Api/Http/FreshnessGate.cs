@@ -6,13 +6,13 @@ using Orchestrator.Manager.Api.Access;
 namespace Orchestrator.Manager.Api.Http;
 
 /// <summary>
-/// On whichever manager it comes in, a request finds everything that any manager had confirmed before. Every endpoint
-/// is behind this, unless it is marked by <see cref="Freshness.AnswersAlways"/>. Writes are too: they are decided on
-/// the state here, and a lagging one would not know what its client has just read elsewhere.
+/// Runs a read barrier, so that a request on any manager sees every acknowledged write. Applies to all endpoints not
+/// marked with <see cref="Freshness.AnswersAlways"/>. Writes need it too: they are computed from the local state,
+/// which could otherwise be older than what the client just read from another manager.
 /// </summary>
 internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan BarrierTimeout = TimeSpan.FromSeconds(5);
 
     public async Task InvokeAsync(HttpContext http)
     {
@@ -23,7 +23,7 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
 
     private static bool NeedsFreshState(HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<AnswersAlways>() is null && !AllowsStale(http)
-        && !IsAboutThisHost(http) && !http.IsFromUser(); // authentication has confirmed it
+        && !IsAboutThisHost(http) && !http.IsFromUser(); // authentication already ran the barrier
 
     /// <summary>Tools on a task's socket follow this host's containers, which must work without a quorum.</summary>
     private static bool IsAboutThisHost(HttpContext http) => RawConnection.KindOf(http) != ApiSocketKind.Own
@@ -44,14 +44,14 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
 
     public static async Task ConfirmAsync(ManagerContext manager, CancellationToken aborted)
     {
-        if (!await manager.Proposer.TryReadBarrierAsync(Patience, manager.Time, aborted))
+        if (!await manager.Proposer.TryReadBarrierAsync(BarrierTimeout, manager.Time, aborted))
             throw new ProposalException(
                 ProposalFailure.NoLeader,
-                $"the managers did not confirm the state within {Patience.TotalSeconds:0} s: try again");
+                $"the managers did not confirm the state within {BarrierTimeout.TotalSeconds:0} s: try again");
     }
 }
 
-/// <summary>Marks endpoints that need no state of the cluster, or must answer whatever the managers do.</summary>
+/// <summary>Marks endpoints that need no cluster state, or must respond even without a quorum.</summary>
 internal sealed record AnswersAlways;
 
 /// <summary>Marks endpoints that change nothing, though their request has a body.</summary>

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Http;
 /// </summary>
 internal sealed class ListFilters : FilterSet
 {
-    /// <exception cref="ApiException">not readable, or a key that is not <paramref name="known"/></exception>
+    /// <exception cref="ApiException">malformed JSON, or a key that is not <paramref name="known"/></exception>
     public static ListFilters Of(HttpContext http, params ReadOnlySpan<string> known) =>
         RequireKnown(Unchecked(http), known);
 
@@ -32,7 +32,7 @@ internal sealed class ListFilters : FilterSet
     }
 
     /// <param name="pairs"><c>service=web</c></param>
-    /// <exception cref="ApiException">no pair, or a key that is not <paramref name="known"/></exception>
+    /// <exception cref="ApiException">a malformed pair, or a key that is not <paramref name="known"/></exception>
     public static void Validate(ImmutableArray<string> pairs, params ReadOnlySpan<string> known)
     {
         if (pairs.FirstOrDefault(pair => !pair.Contains('=', StringComparison.Ordinal)) is { } invalid)

@@ -2,12 +2,12 @@ using System.Buffers;
 
 namespace Orchestrator.Manager.Api.Http;
 
-/// <summary>Bytes in the making, in an array that goes back to the pool. One owner, one thread.</summary>
+/// <summary>A growable byte buffer backed by the array pool. Single owner; not thread-safe.</summary>
 internal sealed class PooledBuffer : IBufferWriter<byte>, IDisposable
 {
-    private const int FirstSize = 4096;
+    private const int InitialSize = 4096;
 
-    private byte[] _array = ArrayPool<byte>.Shared.Rent(FirstSize);
+    private byte[] _array = ArrayPool<byte>.Shared.Rent(InitialSize);
     private int _length;
 
     public ReadOnlyMemory<byte> Written => _array.AsMemory(0, _length);

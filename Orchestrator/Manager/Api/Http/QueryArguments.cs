@@ -6,13 +6,13 @@ namespace Orchestrator.Manager.Api.Http;
 /// <summary>Query arguments as the docker CLI writes them.</summary>
 internal static class QueryArguments
 {
-    /// <summary>Everything but nothing, 0, no, false and none is true, as the engine has it.</summary>
+    /// <summary>As in the Docker engine, any value except empty, 0, no, false and none is true.</summary>
     public static bool Flag(this HttpContext http, string name) =>
         http.Request.Query[name].ToString().Trim().ToLowerInvariant() is not ("" or "0" or "no" or "false" or "none");
 
     public static string Argument(this HttpContext http, string name) => http.Request.Query[name].ToString();
 
-    /// <summary>Unix seconds with up to nine digits behind the point; null when nothing is said.</summary>
+    /// <summary>Parses Unix seconds with up to nine decimals; null if absent.</summary>
     public static DateTimeOffset? Moment(this HttpContext http, string name)
     {
         var text = http.Argument(name);
@@ -24,7 +24,7 @@ internal static class QueryArguments
             : throw ApiException.Bad($"invalid value for {name}: '{text}' is not a Unix timestamp in seconds");
     }
 
-    /// <summary>Of an event; null when nothing is said.</summary>
+    /// <summary>Parses an event cursor; null if absent.</summary>
     public static EventPlace? Place(this HttpContext http, string name)
     {
         var text = http.Argument(name);
@@ -33,8 +33,8 @@ internal static class QueryArguments
                 $"{name}: '{text}' is not a valid event cursor: expected a value such as 48123-0");
     }
 
-    /// <param name="kind">what has the number, for the message</param>
-    /// <returns>null when nothing is said</returns>
+    /// <param name="kind">the object kind, for the error message</param>
+    /// <returns>null if absent</returns>
     public static ulong? Number(this HttpContext http, string name, string kind)
     {
         var text = http.Argument(name);
@@ -47,7 +47,7 @@ internal static class QueryArguments
 
     public static string RouteText(this HttpContext http, string name) => (string?)http.Request.RouteValues[name] ?? "";
 
-    /// <param name="kind">what has the version, for the message</param>
+    /// <param name="kind">the object kind, for the error message</param>
     public static ulong ObjectVersion(this HttpContext http, string kind)
     {
         var text = http.Argument("version");

@@ -27,7 +27,7 @@ internal static class RequestBody
         while (true)
         {
             var read = await reader.ReadAsync(http.RequestAborted);
-            // What is not given back, also before an exception, breaks the connection instead of the request.
+            // Always advance the reader, even on an exception. Otherwise the connection fails, not just the request.
             var consumed = read.Buffer.End;
             try
             {
@@ -54,7 +54,7 @@ internal static class RequestBody
     {
         if (body.IsEmpty)
             throw ApiException.Bad("invalid JSON: the request has no body");
-        // A file as editors of Windows save it, sent as it is.
+        // Skip the byte order mark that Windows editors write.
         var mark = new SequenceReader<byte>(body);
         var json = new Utf8JsonReader(mark.IsNext([0xEF, 0xBB, 0xBF], advancePast: true) ? mark.UnreadSequence : body);
         try
@@ -70,7 +70,7 @@ internal static class RequestBody
         }
     }
 
-    /// <summary>Names the field and the place; the parser's own words name types that mean nothing to a user.</summary>
+    /// <summary>Reports the field and position. The parser's own message names internal types.</summary>
     private static string Explain(JsonException e)
     {
         var where = e.Path is { Length: > 2 } path && path.StartsWith("$.", StringComparison.Ordinal) ? path[2..] : "";

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Http;
 
-/// <summary>What is the same for every request: headers, the version in the path, errors as answers.</summary>
+/// <summary>Middleware for every request: common headers, the API version prefix, and error responses.</summary>
 internal sealed partial class RequestGate(
     RequestDelegate next, ApiContext context, RequestBodyLimiter bodies, ILogger logger)
 {
@@ -34,11 +34,11 @@ internal sealed partial class RequestGate(
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
         {
-            await AnswerAsync(http, e);
+            await WriteErrorAsync(http, e);
         }
         catch (OperationCanceledException)
         {
-            // The client is gone: nobody is left to answer.
+            // The client disconnected.
         }
         if (span is not null)
             Describe(span, http);
@@ -48,14 +48,14 @@ internal sealed partial class RequestGate(
 
     private static void Describe(Activity span, HttpContext http)
     {
-        // Without what stands for ids and names: each would be a thing of its own.
+        // Use the route template, because ids and names would make span names unbounded.
         if (http.GetEndpoint() is RouteEndpoint { RoutePattern.RawText: { } route })
             span.DisplayName = $"{http.Request.Method} {route}";
         span.SetTag("http.request.method", http.Request.Method).SetTag("url.path", http.Request.Path.Value)
             .SetTag("http.response.status_code", http.Response.StatusCode);
     }
 
-    private async Task AnswerAsync(HttpContext http, Exception error)
+    private async Task WriteErrorAsync(HttpContext http, Exception error)
     {
         if (http.Response.HasStarted)
         {
@@ -106,5 +106,5 @@ internal sealed partial class RequestGate(
     private partial void LogCutOff(Exception error, string method, PathString path);
 }
 
-/// <summary>The API version a request names, as its minor number.</summary>
+/// <summary>The minor number of the request's API version.</summary>
 internal sealed record RequestVersion(int Minor);

@@ -8,13 +8,13 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Manager.Api.Http;
 
-/// <summary>Answers in one piece: header and body leave in the same packet, with their length.</summary>
+/// <summary>Writes buffered responses with a content length, sending headers and body together.</summary>
 internal static class Respond
 {
-    /// <summary>Literally this, without a charset: the docker CLI compares it to read error messages.</summary>
+    /// <summary>Without a charset: the docker CLI requires this exact value to parse error messages.</summary>
     public const string JsonType = "application/json";
 
-    /// <summary>Nobody puts these answers into HTML.</summary>
+    /// <summary>Relaxed escaping is safe because these responses are never embedded in HTML.</summary>
     public static readonly JsonWriterOptions Plain = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -31,7 +31,7 @@ internal static class Respond
         await BytesAsync(http, status, buffer.Written);
     }
 
-    /// <param name="json">not needed any more when this completes</param>
+    /// <param name="json">may be reused once this completes</param>
     public static async Task BytesAsync(HttpContext http, int status, ReadOnlyMemory<byte> json)
     {
         http.Response.StatusCode = status;
@@ -40,13 +40,11 @@ internal static class Respond
         await http.Response.BodyWriter.WriteAsync(json, http.RequestAborted);
     }
 
-    /// <summary>
-    /// Begins an answer that comes bit by bit: its head leaves at once, and silence is not taken for a slow client.
-    /// </summary>
+    /// <summary>Starts a streaming response: flushes the headers and disables the minimum data rate.</summary>
     public static async Task BeginAsync(HttpContext http, string type)
     {
         http.Response.ContentType = type;
-        http.Response.Headers["X-Accel-Buffering"] = "no"; // a proxy would keep it until there is enough to send
+        http.Response.Headers["X-Accel-Buffering"] = "no"; // disables buffering in a reverse proxy
         http.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         if (http.Features.Get<IHttpMinResponseDataRateFeature>() is { } rate)
             rate.MinDataRate = null;
@@ -54,7 +52,7 @@ internal static class Respond
         await http.Response.BodyWriter.FlushAsync(http.RequestAborted);
     }
 
-    /// <summary>One value and a line end.</summary>
+    /// <summary>Writes one JSON value and a newline.</summary>
     public static void Write<T>(PooledBuffer buffer, T value, JsonTypeInfo<T> type)
     {
         using (var json = new Utf8JsonWriter(buffer, Plain))
@@ -81,7 +79,7 @@ internal static class Respond
         return Task.CompletedTask;
     }
 
-    /// <summary>Answers that all is well, and nothing more, when the write is done.</summary>
+    /// <summary>Sends an empty 200 response after the write completes.</summary>
     public static async Task ThenEmptyAsync(this Task write, HttpContext http)
     {
         await write;

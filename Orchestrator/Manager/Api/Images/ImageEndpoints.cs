@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Questions to registries of images, which this daemon asks itself: a manager needs no engine.</summary>
+/// <summary>Image registry requests. The daemon sends them itself, so a manager needs no engine.</summary>
 internal sealed class ImageEndpoints(ApiContext context)
 {
     private const string Suffix = "/json";
@@ -20,8 +20,8 @@ internal sealed class ImageEndpoints(ApiContext context)
     }
 
     /// <summary>
-    /// Clients ask before they create or change a service, and write the digest behind the tag. Whatever is refused
-    /// here leaves the tag alone: each node asks for it then. A pushed tag takes precedence over the registry's.
+    /// Resolves a tag to a digest, which clients pin when they create or update a service. On an error they keep the
+    /// tag, and each node resolves it. A pushed tag takes precedence over the registry's.
     /// </summary>
     private async Task FindAsync(HttpContext http)
     {
@@ -35,7 +35,7 @@ internal sealed class ImageEndpoints(ApiContext context)
             throw ApiException.Bad(
                 $"invalid reference format: '{name[..^Suffix.Length]}' is not a valid name for an image in a registry");
         ImagePolicy.Require(state, Caller.Of(http).Namespace, image.Text);
-        var found = GeneratedTags.Find(state, image) ?? await AskAsync(() =>
+        var found = GeneratedTags.Find(state, image) ?? await CallRegistryAsync(() =>
             context.Registries.FindAsync(image, RegistryHeader.Credentials(http), http.RequestAborted));
         await Respond.JsonAsync(http, new DistributionDto
         {
@@ -60,7 +60,7 @@ internal sealed class ImageEndpoints(ApiContext context)
             : RegistryCredentials.HostOf(credentials.Server);
         if (!ImageName.IsRegistry(registry))
             throw ApiException.Bad($"serveraddress: '{registry}' is not a valid registry host");
-        await AskAsync(async () =>
+        await CallRegistryAsync(async () =>
         {
             await context.Registries.LoginAsync(registry, credentials, http.RequestAborted);
             return true;
@@ -69,12 +69,12 @@ internal sealed class ImageEndpoints(ApiContext context)
             http, new LoginResponseDto { Status = "Login Succeeded" }, WireJson.Default.LoginResponseDto);
     }
 
-    /// <summary>A refusal keeps the registry's status; a registry that does not answer is docker's 500.</summary>
-    private static async Task<T> AskAsync<T>(Func<Task<T>> ask)
+    /// <summary>Passes on the registry's 4xx status. Any other failure is a 500, as in Docker.</summary>
+    private static async Task<T> CallRegistryAsync<T>(Func<Task<T>> request)
     {
         try
         {
-            return await ask();
+            return await request();
         }
         catch (RegistryException e)
         {

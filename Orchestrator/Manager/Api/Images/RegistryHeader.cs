@@ -4,13 +4,13 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>The header <c>X-Registry-Auth</c>: a secret, which is in no answer and no message.</summary>
+/// <summary>The <c>X-Registry-Auth</c> header. It is a secret and never appears in responses or messages.</summary>
 internal static class RegistryHeader
 {
     public const string Name = "X-Registry-Auth";
 
-    /// <returns>as it came; empty when the client says that it has none; null when the header is not there</returns>
-    /// <exception cref="ApiException">it is too long</exception>
+    /// <returns>the raw value; empty if the client states that it has no credentials; null if absent</returns>
+    /// <exception cref="ApiException">the header is too long</exception>
     public static string? Text(HttpContext http)
     {
         var header = http.Request.Headers[Name].ToString();
@@ -24,8 +24,8 @@ internal static class RegistryHeader
         };
     }
 
-    /// <returns>null: none</returns>
-    /// <exception cref="ApiException">it cannot be read</exception>
+    /// <returns>null without credentials</returns>
+    /// <exception cref="ApiException">the header is malformed</exception>
     public static RegistryCredentials? Credentials(HttpContext http) => Text(http) is { Length: > 0 } header
         ? RegistryCredentials.Read(header) ?? throw ApiException.Bad(
             "X-Registry-Auth cannot be read: expected base64-encoded JSON with username, password and serveraddress")

@@ -7,7 +7,7 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Info;
 
-/// <summary>What this node says of itself. Never waits: the CLI asks often, leader or not.</summary>
+/// <summary>Builds this node's info. Never blocks: the CLI requests it often, even without a leader.</summary>
 internal static class InfoMapper
 {
     public static InfoDto Write(ApiContext context, DateTimeOffset now)
@@ -73,7 +73,7 @@ internal static class InfoMapper
     private static EngineComponentDto[] RuntimeComponent(LocalEngine engine) =>
         engine.Runtime.Length == 0 ? [] : [new() { Name = engine.Runtime, Version = engine.RuntimeVersion }];
 
-    /// <summary>The ping header's word for this node's part.</summary>
+    /// <summary>The value of the <c>Swarm</c> header in a ping response.</summary>
     public static string PingState(LocalNodeStatus status) => status switch
     {
         { Role: LocalNodeRole.Inactive } => "inactive",

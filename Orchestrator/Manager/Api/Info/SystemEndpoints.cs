@@ -10,7 +10,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Info;
 
-/// <summary>What every node answers, cluster or not.</summary>
+/// <summary>Endpoints that every host serves, whether or not it is in a cluster.</summary>
 internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
 {
     private static readonly byte[] Ok = "OK"u8.ToArray();

@@ -1,12 +1,12 @@
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>Where the lines of tasks come from.</summary>
+/// <summary>The source of task logs.</summary>
 public interface ITaskLogs
 {
     /// <summary>
-    /// The lines of exactly these tasks, each task's own in order. Ends when all is said; with
-    /// <see cref="LogOptions.Follow"/> when all of the tasks have ended. Tasks that a service gets later are asked for
-    /// by another call. What cannot be read is said in a line of <see cref="LogStream.System"/>, never by an exception.
+    /// Reads the logs of exactly these tasks, in order per task. Ends after the last line or, with
+    /// <see cref="LogOptions.Follow"/>, when all tasks have ended. Tasks created later need another call.
+    /// Read failures are reported as <see cref="LogStream.System"/> lines, never as exceptions.
     /// </summary>
     IAsyncEnumerable<LogLine> ReadAsync(IReadOnlyList<ServiceTask> tasks, LogOptions options, CancellationToken ct);
 }

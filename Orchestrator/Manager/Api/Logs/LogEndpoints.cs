@@ -13,11 +13,11 @@ internal sealed class LogEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
     {
-        Answer("/services/{id}/logs", ServiceAsync);
-        Answer("/tasks/{id}/logs", TaskAsync);
-        Answer("/swarmnet/v1/stacks/{id}/logs", StackAsync);
+        MapLogs("/services/{id}/logs", ServiceAsync);
+        MapLogs("/tasks/{id}/logs", TaskAsync);
+        MapLogs("/swarmnet/v1/stacks/{id}/logs", StackAsync);
 
-        void Answer(string path, Func<HttpContext, ManagerContext, CancellationToken, Task> answer) => routes.MapGet(
+        void MapLogs(string path, Func<HttpContext, ManagerContext, CancellationToken, Task> answer) => routes.MapGet(
             path, http => context.WhileManagerAsync(http, (manager, ct) => answer(http, manager, ct)))
             .Requires(Verb.Read, "log");
     }
@@ -28,7 +28,7 @@ internal sealed class LogEndpoints(ApiContext context)
         return ServicesAsync(http, manager, [service.Id], service.Spec.Template.Container.Tty, ct);
     }
 
-    /// <summary>Lines of all services that the stack has now, in the order of time.</summary>
+    /// <summary>Merges the logs of the stack's current services by time.</summary>
     private static Task StackAsync(HttpContext http, ManagerContext manager, CancellationToken ct)
     {
         var stack = http.RouteText("id");

@@ -5,8 +5,8 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>How the client wants its lines.</summary>
-/// <param name="Framed">false for terminals: bytes as they are</param>
+/// <summary>The output format that the client requested.</summary>
+/// <param name="Framed">false for a TTY, whose bytes are sent raw</param>
 /// <param name="Details">with node, service and task before the text; the CLI builds its prefix from them</param>
 internal readonly record struct LogShape(bool Framed, bool Timestamps, bool Details)
 {
@@ -31,7 +31,7 @@ internal static class LogFrame
         Append(output, line.Text.Span);
     }
 
-    /// <summary>Ends the client with this text as its error.</summary>
+    /// <summary>Writes an error frame, which makes the client exit with this message.</summary>
     public static void WriteError(PooledBuffer output, string message)
     {
         var text = Encoding.UTF8.GetBytes(message);

@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Logs;
 
 internal static class LogRequestReader
 {
-    /// <exception cref="ApiException">arguments that have no meaning, in Docker's words</exception>
+    /// <exception cref="ApiException">an argument is invalid; the message matches Docker's</exception>
     public static LogOptions Options(HttpContext http)
     {
         var options = new LogOptions
@@ -36,7 +36,7 @@ internal static class LogRequestReader
             : throw Failed("tail value must be a positive integer or \"all\"");
     }
 
-    /// <summary>Unix seconds with up to nine digits behind the point; 0 and nothing = no limit.</summary>
+    /// <summary>Unix seconds with up to nine decimals; 0 or empty means no limit.</summary>
     private static DateTimeOffset? Since(string text)
     {
         if (text is "" or "0")
@@ -49,6 +49,6 @@ internal static class LogRequestReader
             : throw Failed($"invalid value for since: '{text}' is not a Unix timestamp in seconds");
     }
 
-    /// <summary>Docker answers 500 to these.</summary>
+    /// <summary>Docker returns 500 for these errors.</summary>
     private static ApiException Failed(string message) => new(StatusCodes.Status500InternalServerError, message);
 }

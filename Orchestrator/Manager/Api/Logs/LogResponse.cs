@@ -6,10 +6,9 @@ using Orchestrator.Manager.Api.Tasks;
 namespace Orchestrator.Manager.Api.Logs;
 
 /// <summary>
-/// Sends lines as they come: the header at once, then what there is before it waits for more. Lines that are there
-/// already leave together.
+/// Streams log lines. Sends the headers immediately, batches the available lines, and flushes before waiting.
 /// </summary>
-/// <param name="search">null: all lines; there are none to search in the output of a terminal</param>
+/// <param name="search">null selects all lines; TTY output has no lines and cannot be searched</param>
 internal sealed class LogResponse(HttpContext http, StateStore store, LogShape shape, LogSearch? search, bool follow)
 {
     private const string FramedType = "application/vnd.docker.multiplexed-stream";
@@ -45,7 +44,7 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
         }
         finally
         {
-            // An enumerator that still moves must not be disposed.
+            // An enumerator must not be disposed while MoveNextAsync is pending.
             if (ct.IsCancellationRequested)
                 await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -59,7 +58,7 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
     }
 
     /// <summary>
-    /// An error frame ends the client, so problems wait for the end; who follows has no end and sees them as lines.
+    /// An error frame makes the client exit, so errors are deferred to the end. When following, they go to stderr.
     /// </summary>
     private void Write(PooledBuffer buffer, LogLine line)
     {

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>Which lines a client wants of those that its other arguments choose.</summary>
+/// <summary>Filters log lines by text, regular expression and end time.</summary>
 internal sealed class LogSearch
 {
     private readonly byte[] _text;
@@ -15,8 +15,8 @@ internal sealed class LogSearch
     private LogSearch(byte[] text, Regex? pattern, DateTimeOffset? until) =>
         (_text, _pattern, _until) = (text, pattern, until);
 
-    /// <returns>null when it wants all</returns>
-    /// <exception cref="ApiException">arguments that have no meaning</exception>
+    /// <returns>null if the request has no filter</returns>
+    /// <exception cref="ApiException">an argument is invalid</exception>
     public static LogSearch? Of(HttpContext http)
     {
         var (text, pattern, until) = (http.Argument("grep"), http.Argument("regex"), http.Moment("until"));
@@ -25,7 +25,7 @@ internal sealed class LogSearch
             : new LogSearch(Encoding.UTF8.GetBytes(text), pattern.Length == 0 ? null : Compile(pattern), until);
     }
 
-    /// <summary>Why a log is incomplete is told in any case.</summary>
+    /// <summary>System lines, which explain why a log is incomplete, always match.</summary>
     public bool Fits(LogLine line) => line.Stream == LogStream.System
         || ((_until is null || line.Timestamp <= _until)
             && line.Text.Span.IndexOf(_text) >= 0

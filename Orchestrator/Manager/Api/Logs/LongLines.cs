@@ -3,17 +3,17 @@ using System.Runtime.CompilerServices;
 namespace Orchestrator.Manager.Api.Logs;
 
 /// <summary>
-/// Agents send long lines in pieces, and those of several tasks come mixed: here they are whole again, up to 1 MiB.
+/// Reassembles long lines, up to 1 MiB. Agents send them in pieces, interleaved with those of other tasks.
 /// </summary>
 internal sealed class LongLines
 {
-    private const int LongestLine = 1 << 20;
+    private const int MaxLineBytes = 1 << 20;
 
-    /// <summary>A piece without a line end that is shorter is the last one of its task.</summary>
+    /// <summary>A shorter piece without a newline is the task's last output.</summary>
     private const int PieceBytes = 64 * 1024;
 
     /// <summary>For all unfinished lines together: thousands of tasks may write such lines at once.</summary>
-    private const long MostOpenBytes = 32 << 20;
+    private const long MaxOpenBytes = 32 << 20;
 
     private readonly Dictionary<Source, OpenLine> _open = [];
     private long _openBytes;
@@ -29,7 +29,7 @@ internal sealed class LongLines
             yield return rest.ToLine();
     }
 
-    /// <returns>null while the line is not whole</returns>
+    /// <returns>null while the line is incomplete</returns>
     private LogLine? Add(LogLine piece)
     {
         var key = new Source(piece.TaskId, piece.Container, piece.Stream);
@@ -42,14 +42,14 @@ internal sealed class LongLines
         }
         open.Text.Write(piece.Text.Span);
         _openBytes += piece.Text.Length;
-        if (!ends && open.Text.Length < LongestLine && _openBytes < MostOpenBytes)
+        if (!ends && open.Text.Length < MaxLineBytes && _openBytes < MaxOpenBytes)
             return null;
         _openBytes -= open.Text.Length;
         _open.Remove(key);
         return ends ? open.ToLine() : Cut(key, open);
     }
 
-    /// <summary>It is too long: what follows is another line, and begins with a whole character.</summary>
+    /// <summary>Splits an overlong line at a character boundary. The rest starts a new line.</summary>
     private LogLine Cut(Source key, OpenLine open)
     {
         var line = open.ToLine();
@@ -61,18 +61,18 @@ internal sealed class LongLines
         return line with { Text = line.Text[..length] };
     }
 
-    /// <summary>Without a character of UTF-8 that has begun and not ended.</summary>
+    /// <summary>The length without a trailing incomplete UTF-8 sequence.</summary>
     private static int WholeCharacters(ReadOnlySpan<byte> text)
     {
         for (var behind = 1; behind <= Math.Min(4, text.Length); behind++)
         {
             var lead = text[^behind];
             if (lead is >= 0x80 and < 0xC0)
-                continue; // inside a character
+                continue; // continuation byte
             var length = lead switch { < 0x80 => 1, < 0xE0 => 2, < 0xF0 => 3, _ => 4 };
             return length > behind ? text.Length - behind : text.Length;
         }
-        return text.Length; // no UTF-8 at all
+        return text.Length; // not UTF-8
     }
 
     private readonly record struct Source(TaskId Task, string Container, LogStream Stream);

@@ -7,8 +7,8 @@ using Orchestrator.Manager.Api.Tasks;
 namespace Orchestrator.Manager.Api.Logs;
 
 /// <summary>
-/// The lines of services. While they are followed, tasks that start later are read too, from their first line on;
-/// it ends when the services are removed and their tasks have said everything.
+/// Reads the logs of services. When following, tasks that start later are read from their first line, and the stream
+/// ends once the services are removed and their tasks' logs are complete.
 /// </summary>
 internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceId> services, LogOptions options)
 {
@@ -19,10 +19,10 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
 
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
 
-    /// <summary>Slot, or beginning of a task's id, or node of the only tasks that are wanted; empty for all.</summary>
+    /// <summary>Selects tasks by slot, task id prefix or node; empty selects all.</summary>
     public string Only { get; init; } = "";
 
-    /// <summary>False when <see cref="Only"/> fits none: what is asked for may be mistyped.</summary>
+    /// <summary>False if <see cref="Only"/> matches no task, which may be a typo.</summary>
     public bool HasTasks => Only.Length == 0 || TasksIn(manager.State).Any(IsWanted);
 
     public async IAsyncEnumerable<LogLine> ReadAsync([EnumeratorCancellation] CancellationToken ct)
@@ -40,7 +40,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
             await foreach (var line in _lines.Reader.ReadAllAsync(ct))
                 yield return line;
             await readers;
-            ct.ThrowIfCancellationRequested(); // its readers may hear of that first, and end as if all were said
+            ct.ThrowIfCancellationRequested(); // the readers may see the cancellation first and end normally
         }
         finally
         {
@@ -64,7 +64,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         }
         catch (OperationCanceledException)
         {
-            // The client is gone, or a reader failed: that one says why, below.
+            // The client disconnected, or a reader failed. A reader's exception is rethrown below.
         }
         finally
         {
@@ -89,7 +89,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         }
     }
 
-    /// <summary>One reader that fails ends them all: a log with a silent hole is worse than none.</summary>
+    /// <summary>A failed reader cancels all the others, so that the log has no unreported gap.</summary>
     private async Task PumpAsync(IReadOnlyList<ServiceTask> tasks, LogOptions part, CancellationTokenSource stop)
     {
         var completed = false;
@@ -114,7 +114,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
             .Where(task => services.Contains(task.ServiceId))
         : TasksIn(change.Snapshot);
 
-    /// <summary>Tasks whose log is not read yet, of those that have, or had, something that can write lines.</summary>
+    /// <summary>The selected tasks that have a log and no reader yet. Marks them as known.</summary>
     private IReadOnlyList<ServiceTask> New(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
     [
         .. tasks.Where(task => HasLog(task) && IsWanted(task) && ContainerChoice.Has(state, task, options.Container)

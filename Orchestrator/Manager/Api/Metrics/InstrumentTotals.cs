@@ -3,7 +3,7 @@ using System.Diagnostics.Metrics;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>What one instrument has counted since the start. Any thread may add.</summary>
+/// <summary>The accumulated values of one instrument since startup. Thread-safe.</summary>
 internal sealed class InstrumentTotals(Instrument instrument)
 {
     private readonly IReadOnlyList<double> _bounds =
@@ -21,7 +21,7 @@ internal sealed class InstrumentTotals(Instrument instrument)
         series.Add(value, BucketOf(value));
     }
 
-    /// <summary>A counter is there before it has counted anything: else nobody would see its first step.</summary>
+    /// <summary>A counter is exported even at zero, so that its first increment is visible.</summary>
     public void Write(MetricText text)
     {
         if (instrument is not Histogram<double> histogram)

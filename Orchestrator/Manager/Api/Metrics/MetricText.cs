@@ -11,23 +11,23 @@ internal sealed class MetricText(PooledBuffer buffer)
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// <summary>More than any number has.</summary>
-    private const int LongestNumber = 32;
+    /// <summary>Enough bytes for any formatted number.</summary>
+    private const int MaxNumberBytes = 32;
 
     private static readonly SearchValues<char> Special = SearchValues.Create("\\\"\n");
 
     private string _current = "";
 
-    /// <summary>One value; those of an instrument must come one after the other.</summary>
-    /// <param name="labels">their values may be any text</param>
+    /// <summary>Writes one sample. The samples of an instrument must be consecutive.</summary>
+    /// <param name="labels">values may contain any characters</param>
     public void Add(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
         Begin(instrument);
         Sample(instrument.Name, "", labels, "", value);
     }
 
-    /// <param name="bounds">of the buckets, ascending; the last bucket has none</param>
-    /// <param name="counts">one more than bounds: how many values each bucket alone has</param>
+    /// <param name="bounds">ascending upper bounds; the last bucket has none</param>
+    /// <param name="counts">non-cumulative counts per bucket, one more than there are bounds</param>
     public void Add(
         Histogram<double> instrument, IReadOnlyList<double> bounds, long[] counts, double sum,
         ReadOnlySpan<KeyValuePair<string, object?>> labels)
@@ -74,7 +74,7 @@ internal sealed class MetricText(PooledBuffer buffer)
         _ => "gauge",
     };
 
-    /// <param name="bound">of a bucket; else empty</param>
+    /// <param name="bound">a bucket's upper bound; otherwise empty</param>
     private void Sample(
         string name, string suffix, ReadOnlySpan<KeyValuePair<string, object?>> labels, string bound, double value)
     {
@@ -92,7 +92,7 @@ internal sealed class MetricText(PooledBuffer buffer)
             open = ",";
         }
         Text(open == "{" ? " " : "} ");
-        value.TryFormat(buffer.GetSpan(LongestNumber), out var written, default, CultureInfo.InvariantCulture);
+        value.TryFormat(buffer.GetSpan(MaxNumberBytes), out var written, default, CultureInfo.InvariantCulture);
         buffer.Advance(written);
         Text("\n");
     }

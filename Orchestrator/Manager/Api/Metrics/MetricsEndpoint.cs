@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>What this node counts, for Prometheus. Answers whatever the managers do.</summary>
+/// <summary>Serves this node's metrics for Prometheus, even without a quorum.</summary>
 internal sealed class MetricsEndpoint(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/metrics", WriteAsync)

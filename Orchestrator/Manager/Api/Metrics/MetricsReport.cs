@@ -4,10 +4,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>
-/// All that the instruments of this daemon tell. What happens is added up from the start on; what is so now is asked
-/// for when somebody reads.
-/// </summary>
+/// <summary>This daemon's metrics. Counters and histograms accumulate; gauges are read at scrape time.</summary>
 internal sealed class MetricsReport : IDisposable
 {
     private readonly ConcurrentDictionary<Instrument, InstrumentTotals> _totals = new();
@@ -57,14 +54,14 @@ internal sealed class MetricsReport : IDisposable
         _gauges.Dispose();
     }
 
-    /// <param name="choose">what the callback gets with an instrument's values; null: not that instrument</param>
+    /// <param name="choose">returns the callback state for an instrument, or null to skip the instrument</param>
     private MeterListener Listen(Func<Instrument, object?> choose, MeasurementCallback<double> take)
     {
         var listener = new MeterListener
         {
             InstrumentPublished = (instrument, listener) =>
             {
-                // Another scope is another daemon's in the same process.
+                // A different scope belongs to another daemon in the same process.
                 if (instrument.Meter is { Name: Instruments.MeterName, Scope: var scope }
                     && (scope is null || scope == this) && choose(instrument) is { } state)
                     listener.EnableMeasurementEvents(instrument, state);

@@ -3,7 +3,7 @@ using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>What this node is. Names and labels are those of Docker's engine.</summary>
+/// <summary>Gauges that describe this node. Names and labels match Docker's engine.</summary>
 internal static class NodeGauges
 {
     public static void AddTo(Meter meter, ApiContext context)

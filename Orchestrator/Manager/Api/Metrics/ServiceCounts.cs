@@ -3,16 +3,16 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>What several gauges tell of a service.</summary>
-/// <param name="Wanted">null for a job: it comes to an end, and then nothing is missing</param>
-/// <param name="Running">as <paramref name="Wanted"/></param>
-/// <param name="Failures">in a row, of the task that has most</param>
+/// <summary>Task counts of a service, shared by several gauges.</summary>
+/// <param name="Wanted">desired tasks; null for a job, whose completed tasks must not look missing</param>
+/// <param name="Running">null for a job</param>
+/// <param name="Failures">the highest number of consecutive failures of any task</param>
 internal sealed record ServiceCount(ServiceSpec Spec, long? Wanted, long? Running, long Failures)
 {
     public required ImmutableArray<KeyValuePair<TaskState, int>> ByState { get; init; }
 }
 
-/// <summary>Counts the tasks of all services once for each state, however many gauges ask.</summary>
+/// <summary>Caches the task counts of all services per state snapshot.</summary>
 internal sealed class ServiceCounts
 {
     private volatile Counted? _last;
@@ -43,6 +43,6 @@ internal sealed class ServiceCounts
         };
     }
 
-    /// <param name="State">weak: a state that nobody uses any more is not kept for this</param>
+    /// <param name="State">weak, so that the cache does not keep an old snapshot alive</param>
     private sealed record Counted(WeakReference<StateSnapshot> State, ImmutableArray<ServiceCount> Services);
 }

@@ -6,7 +6,7 @@ using static Orchestrator.Core.Primitives.Instruments;
 namespace Orchestrator.Manager.Api.Metrics;
 
 /// <summary>
-/// Numbers of the cluster's state, read from the snapshot that this manager has at the moment. A worker has none.
+/// Gauges of the cluster state, read from this manager's current snapshot. A worker reports none.
 /// </summary>
 internal static class StateGauges
 {
@@ -14,7 +14,7 @@ internal static class StateGauges
 
     public static void AddTo(Meter meter, ApiContext context)
     {
-        // Names as Docker's managers have them, _total included though these go down too.
+        // The names match Docker's, including the _total suffix although these are gauges.
         Add("swarm_manager_nodes", "The number of nodes", Nodes);
         Add("swarm_manager_tasks_total", "The number of tasks in the cluster object store", Tasks);
         Count("swarm_manager_services_total", "The number of services in the cluster object store",
@@ -61,7 +61,7 @@ internal static class StateGauges
                 1, Label("kind", problem.KindName), Label("subject", problem.Subject),
                 Label("severity", problem.SeverityName)));
 
-    /// <summary>Each state, also those that no node is in: as Docker does, so that nothing has to be guessed.</summary>
+    /// <summary>Reports every state, including zero counts, as Docker does.</summary>
     private static IEnumerable<Measurement<long>> Nodes(StateSnapshot state)
     {
         var counts = state.Nodes.Values.CountBy(node => node.Status.State).ToDictionary();

@@ -3,7 +3,7 @@ using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>What each task of this node uses. Those of other nodes are told there.</summary>
+/// <summary>The resource usage of this node's tasks. Each node reports only its own.</summary>
 internal sealed class TaskGauges
 {
     private const double Second = 1_000_000_000;
@@ -33,7 +33,7 @@ internal sealed class TaskGauges
             meter.CreateObservableCounter(name, () => Each(read), null, help);
     }
 
-    /// <summary>Looks at the tasks; the gauges tell what was seen last.</summary>
+    /// <summary>Samples the tasks; the gauges report the last sample.</summary>
     public async Task LookAsync(CancellationToken ct) => _last = [.. await _context.Node.ReadUseAsync(ct)];
 
     private IEnumerable<Measurement<T>> Each<T>(Func<ContainerStats, T?> read)

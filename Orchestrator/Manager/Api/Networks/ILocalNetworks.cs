@@ -3,21 +3,21 @@ using Orchestrator.Contracts;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>
-/// Networks that people made on this node's own Docker engine, such as bridges, beside those of the cluster. Containers
-/// of this host can join them; services cannot.
+/// User-created local networks of this node's Docker engine, such as bridges. Containers on this host can join them;
+/// services cannot.
 /// </summary>
 public interface ILocalNetworks
 {
-    /// <returns>none when the engine does not answer</returns>
+    /// <returns>empty if the engine does not respond</returns>
     Task<IReadOnlyList<NetworkDto>> ListAsync(CancellationToken ct);
 
     /// <summary>Waits until the agent has created a network of the cluster on the engine.</summary>
-    /// <returns>false when the engine does not answer, or does not get the network in time</returns>
+    /// <returns>false if the engine does not respond, or does not get the network in time</returns>
     Task<bool> WaitForAsync(NetworkId network, TimeProvider time, CancellationToken ct);
 
-    /// <exception cref="ApiException">the engine refuses, in its words, or does not answer</exception>
+    /// <exception cref="ApiException">the engine returns an error or does not respond</exception>
     Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct);
 
-    /// <exception cref="ApiException">the engine refuses, in its words, or does not answer</exception>
+    /// <exception cref="ApiException">the engine returns an error or does not respond</exception>
     Task RemoveAsync(string id, CancellationToken ct);
 }

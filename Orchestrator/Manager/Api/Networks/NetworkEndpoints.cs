@@ -12,7 +12,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>Networks of the cluster, and those that this node has of its own.</summary>
+/// <summary>Endpoints for cluster networks and this node's local networks.</summary>
 internal sealed class NetworkEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -32,7 +32,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             .Requires(Verb.Update, "network");
     }
 
-    /// <summary>Those of the cluster are known to managers.</summary>
+    /// <summary>Only a manager lists cluster networks.</summary>
     private async Task ListAsync(HttpContext http)
     {
         if (HostEngine(http) is { } host)
@@ -70,7 +70,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         await Respond.JsonAsync(http, network, WireJson.Default.NetworkDto);
     }
 
-    /// <summary>One that this node's engine has of its own, unless the cluster has one of that name.</summary>
+    /// <summary>Finds a local network of the engine, unless a cluster network has that name.</summary>
     private async Task<NetworkDto?> FindLocalAsync(HttpContext http, string text)
     {
         if (LocalNetworks(http) is not { } engine

@@ -7,11 +7,11 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>The node's own networks and those of the cluster, by filters.</summary>
+/// <summary>Lists and filters local and cluster networks.</summary>
 internal static class NetworkList
 {
-    /// <param name="state">null on a node that is no manager</param>
-    /// <param name="local">that people made on this node's engine</param>
+    /// <param name="state">null unless this node is a manager</param>
+    /// <param name="local">the user-created networks of this node's engine</param>
     public static IEnumerable<NetworkDto> Find(
         StateSnapshot? state, IReadOnlyList<NetworkDto> local, HttpContext http) =>
         Filter(state, PredefinedNetworks.All.Concat(local), http);
@@ -27,8 +27,8 @@ internal static class NetworkList
             .Concat(state?.Networks.Values.Select(network => NetworkMapper.Write(network, state.Scope)) ?? [])
             .Concat(predefined[false])
             .Where(network =>
-                Fits(names, network.Name)
-                && Fits(ids, network.Id)
+                Matches(names, network.Name)
+                && Matches(ids, network.Id)
                 && filters.Any("driver", driver => driver == network.Driver)
                 && filters.Any("scope", scope => scope == network.Scope)
                 && filters.Any("type", type => IsOfType(type, network))
@@ -36,14 +36,14 @@ internal static class NetworkList
                 && filters.Any("dangling", text => Flag(text) == IsUnused(inUse, network)));
     }
 
-    /// <summary>A pattern that is none is taken as the text that it is.</summary>
+    /// <summary>An invalid regular expression is matched literally.</summary>
     private static Regex[] Patterns(IReadOnlyList<string> texts) =>
     [
         .. texts.Select(text =>
             ClientPattern.TryParse(text, out _) ?? ClientPattern.TryParse(Regex.Escape(text), out _)!),
     ];
 
-    private static bool Fits(Regex[] patterns, string text) =>
+    private static bool Matches(Regex[] patterns, string text) =>
         patterns.Length == 0 || patterns.Any(pattern => pattern.IsMatch(text));
 
     private static bool IsOfType(string type, NetworkDto network) => type switch

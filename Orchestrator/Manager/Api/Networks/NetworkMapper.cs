@@ -9,12 +9,12 @@ using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>The cluster's networks, in the two shapes that clients know.</summary>
+/// <summary>Maps cluster networks to their two API forms: the engine's, and the one embedded in tasks.</summary>
 internal static class NetworkMapper
 {
     private const string DefaultIpam = "default";
 
-    /// <exception cref="ApiException">something that is not available</exception>
+    /// <exception cref="ApiException">a setting is not supported</exception>
     public static NetworkSpec Read(NetworkCreateDto dto)
     {
         RefuseUnavailable(dto);
@@ -34,7 +34,7 @@ internal static class NetworkMapper
                 Range = pool.IpRange ?? "",
                 Gateway = pool.Gateway ?? "",
                 Reserved = StringMap.Empty.AddRange(Wire.Texts(pool.AuxiliaryAddresses)
-                    .Select(one => KeyValuePair.Create(one.Key, Usual(one.Value)))),
+                    .Select(one => KeyValuePair.Create(one.Key, Normalize(one.Value)))),
             }),
             ConfigFrom = dto.ConfigFrom?.Network ?? "",
         };
@@ -80,8 +80,8 @@ internal static class NetworkMapper
         Labels = network.Spec.Labels,
     };
 
-    /// <summary>With those who are on it.</summary>
-    /// <param name="here">the node whose containers are shown</param>
+    /// <summary>Includes the attached containers and peer nodes.</summary>
+    /// <param name="here">the node whose containers are listed</param>
     /// <param name="verbose">with the services and tasks of all nodes</param>
     public static NetworkDto Write(StateSnapshot state, SwarmNetwork network, NodeId? here, bool verbose)
     {
@@ -97,7 +97,7 @@ internal static class NetworkMapper
         return dto;
     }
 
-    /// <summary>As tasks show the networks that they are on.</summary>
+    /// <summary>The form used in a task's network attachments.</summary>
     public static StoredNetworkDto WriteStored(SwarmNetwork network)
     {
         var spec = network.Spec;
@@ -138,13 +138,13 @@ internal static class NetworkMapper
             yield return WithPrefix(address.Address6, network.Subnet6);
     }
 
-    /// <summary>IPv6 addresses can be written in many ways.</summary>
-    private static string Usual(string address) =>
+    /// <summary>Normalizes an IPv6 address, which has many textual forms.</summary>
+    private static string Normalize(string address) =>
         IsIpv6(address) && IPAddress.TryParse(address, out var parsed) ? parsed.ToString() : address;
 
     private static bool IsIpv6(string text) => text.Contains(':', StringComparison.Ordinal);
 
-    /// <summary>It does not span the nodes: the engine that is asked makes it for containers of its host.</summary>
+    /// <summary>Whether the network is local to the engine that receives the request.</summary>
     public static bool IsOfOneEngine(NetworkCreateDto dto) =>
         dto.ConfigOnly || (!IsOverlay(dto) && dto.Scope != PredefinedNetworks.SwarmScope);
 
@@ -174,7 +174,7 @@ internal static class NetworkMapper
                 + "services");
     }
 
-    /// <summary>What it got, with what was asked for beside that.</summary>
+    /// <summary>The allocated subnets, combined with the other requested pool settings.</summary>
     private static IEnumerable<AddressPool> Pools(SwarmNetwork network)
     {
         (string, string)[] all = [(network.Subnet, network.Gateway), (network.Subnet6, network.Gateway6)];
@@ -182,9 +182,9 @@ internal static class NetworkMapper
         {
             if (subnet.Length == 0 || (IsIpv6(subnet) && !network.Spec.Ipv6))
                 continue;
-            var asked = network.Spec.Pools.FirstOrDefault(pool => IsIpv6(pool.Subnet) == IsIpv6(subnet))
+            var requested = network.Spec.Pools.FirstOrDefault(pool => IsIpv6(pool.Subnet) == IsIpv6(subnet))
                 ?? new AddressPool();
-            yield return asked with { Subnet = subnet, Gateway = gateway };
+            yield return requested with { Subnet = subnet, Gateway = gateway };
         }
         foreach (var subnet in network.ExtraSubnets)
             yield return new AddressPool { Subnet = subnet };
@@ -202,7 +202,7 @@ internal static class NetworkMapper
     ];
 
     private static string DataAddress(Node node) =>
-        node.Description.Networking is { DataAddress.Length: > 0 } said ? said.DataAddress : node.Status.Address;
+        node.Description.Networking is { DataAddress.Length: > 0 } net ? net.DataAddress : node.Status.Address;
 
     private static ImmutableSortedDictionary<string, NetworkContainerDto> Containers(
         StateSnapshot state, SwarmNetwork network, NetworkUsers users, NodeId? here)
@@ -225,7 +225,7 @@ internal static class NetworkMapper
             : "",
     };
 
-    /// <summary>Services that name it, also without tasks, and services of which tasks are still there.</summary>
+    /// <summary>The services that reference the network, even without tasks, or still have tasks on it.</summary>
     private static ImmutableSortedDictionary<string, NetworkServiceDto> Services(
         StateSnapshot state, SwarmNetwork network, NetworkUsers users)
     {
@@ -261,7 +261,7 @@ internal static class NetworkMapper
     private static string WithPrefix(string address, string subnet) =>
         address + subnet[Math.Max(subnet.IndexOf('/', StringComparison.Ordinal), 0)..];
 
-    /// <summary>As tasks have it: made of the IPv4 address.</summary>
+    /// <summary>A task's MAC address is derived from its IPv4 address.</summary>
     private static string MacAddress(string address) => IPAddress.TryParse(address, out var parsed)
         ? "02:42:" + string.Join(
             ':', parsed.GetAddressBytes().Select(part => part.ToString("x2", CultureInfo.InvariantCulture)))

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>Who has something on a network, and so keeps it.</summary>
+/// <summary>The objects that use a network and so prevent its removal.</summary>
 internal sealed record NetworkUsers(
     ImmutableArray<Service> Services, ImmutableArray<ServiceTask> Tasks, ImmutableArray<AttachedContainer> Containers,
     ImmutableArray<ServiceNameRecord> Names)
@@ -24,7 +24,7 @@ internal sealed record NetworkUsers(
         };
     }
 
-    /// <summary>Also with the services that need the network only for an unfinished update.</summary>
+    /// <summary>Also includes services that need the network only for an unfinished update.</summary>
     public static NetworkUsers Keeping(StateSnapshot state, NetworkId network)
     {
         var users = Of(state, network);

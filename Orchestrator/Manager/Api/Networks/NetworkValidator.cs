@@ -5,14 +5,14 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>
-/// Refuses networks that could carry no task. Subnets are looked at where they are chosen: <see cref="Subnets"/>.
+/// Rejects network specs that no task could use. Subnets are validated on allocation: see <see cref="Subnets"/>.
 /// </summary>
 internal static class NetworkValidator
 {
-    /// <summary>Drivers whose one network every node has already.</summary>
-    private static readonly string[] OnlyOnce = ["host", "null", "none"];
+    /// <summary>Drivers that allow only one network, which every node already has.</summary>
+    private static readonly string[] SingletonDrivers = ["host", "null", "none"];
 
-    /// <exception cref="ApiException">says what is wrong and where</exception>
+    /// <exception cref="ApiException">the spec is invalid</exception>
     public static void Check(NetworkSpec spec)
     {
         if (NodeNetworks.Has(spec.Name) || spec.Name == "default")
@@ -34,7 +34,7 @@ internal static class NetworkValidator
     private static void Driver(NetworkSpec spec)
     {
         Texts.Word("Driver", spec.Driver);
-        if (OnlyOnce.Contains(spec.Driver))
+        if (SingletonDrivers.Contains(spec.Driver))
             throw ApiException.Bad($"Driver: only one instance of \"{spec.Driver}\" network is allowed, and every node "
                 + "has it already");
         if (spec.Driver == NetworkSpec.Overlay)

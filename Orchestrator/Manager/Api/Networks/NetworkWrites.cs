@@ -10,14 +10,14 @@ namespace Orchestrator.Manager.Api.Networks;
 internal static class NetworkWrites
 {
     /// <summary>
-    /// For tasks that are told to stop: a stack's networks are removed right after its services, and have to go then.
+    /// How long a removal waits for stopping tasks. A stack's networks are removed right after its services.
     /// </summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan DetachmentDelay = TimeSpan.FromSeconds(3);
 
-    /// <summary>Users of a network that a refusal names.</summary>
-    private const int MostNamed = 10;
+    /// <summary>The maximum number of a network's users listed in an error.</summary>
+    private const int MaxListed = 10;
 
     public static async Task<NetworkId> CreateAsync(ManagerContext manager, NetworkSpec spec, CancellationToken ct)
     {
@@ -47,15 +47,15 @@ internal static class NetworkWrites
         var id = network.Id;
         // After either limit, the refusal names the remaining users.
         await manager.WaitUntilAsync(state => !MayBeDetaching(state, id), DetachmentDelay, ct);
-        await manager.WaitUntilAsync(state => !IsStopping(state, id), Patience, ct);
+        await manager.WaitUntilAsync(state => !IsStopping(state, id), StopTimeout, ct);
         await manager.UntilAcceptedAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
     }
 
-    /// <summary>Removes networks that nobody uses; the ingress network and shared ones stay.</summary>
-    /// <param name="mayGo">which of them</param>
-    /// <returns>their names</returns>
+    /// <summary>Removes unused networks, except the ingress network and shared ones.</summary>
+    /// <param name="filter">selects the networks that may be removed</param>
+    /// <returns>the names of the removed networks</returns>
     public static async Task<ImmutableArray<string>> PruneAsync(
-        ManagerContext manager, Func<SwarmNetwork, bool> mayGo, CancellationToken ct)
+        ManagerContext manager, Func<SwarmNetwork, bool> filter, CancellationToken ct)
     {
         ImmutableArray<SwarmNetwork> unused = [.. Unused(manager.State)];
         if (!unused.IsEmpty)
@@ -66,7 +66,7 @@ internal static class NetworkWrites
         {
             var inUse = new InUse(state);
             return state.Networks.Values.Where(network => network is { Spec.Ingress: false, SharedWith.IsEmpty: true }
-                && network.Namespace == manager.Namespace && mayGo(network) && !inUse.IsUsed(network.Id));
+                && network.Namespace == manager.Namespace && filter(network) && !inUse.IsUsed(network.Id));
         }
     }
 
@@ -80,11 +80,11 @@ internal static class NetworkWrites
                 ErrorCodes.InUse);
     }
 
-    /// <summary>A node reports that a container has left only after its engine has answered the client.</summary>
+    /// <summary>A node reports a detached container only after its engine has responded to the client.</summary>
     private static bool MayBeDetaching(StateSnapshot state, NetworkId network) =>
         NetworkUsers.Keeping(state, network) is { Containers.IsEmpty: false, Services.IsEmpty: true };
 
-    /// <summary>Only tasks keep it that are told to stop, on nodes that hear it.</summary>
+    /// <summary>Whether the network's only users are shutting down, and are not all on lost nodes.</summary>
     private static bool IsStopping(StateSnapshot state, NetworkId network)
     {
         var users = NetworkUsers.Of(state, network);
@@ -99,7 +99,7 @@ internal static class NetworkWrites
     private static bool IsLost(StateSnapshot state, ServiceTask task) =>
         task.NodeId is not { } node || state.Node(node) is not { IsDown: false };
 
-    /// <summary>Such a task keeps no network: others cannot reach it, and nobody can say when it ends.</summary>
+    /// <summary>An abandoned task does not block removal: it is unreachable, and may never report its exit.</summary>
     public static bool IsAbandoned(StateSnapshot state, ServiceTask task) =>
         IsLeaving(state.Unscoped, task) && IsLost(state, task);
 
@@ -130,8 +130,8 @@ internal static class NetworkWrites
         ];
         if (inUse.Length > 0)
             throw ApiException.Bad(
-                $"network {network.Spec.Name} is in use by {string.Join(", ", inUse.Take(MostNamed))}"
-                + (inUse.Length > MostNamed ? $" and {inUse.Length - MostNamed} more" : ""), ErrorCodes.InUse);
+                $"network {network.Spec.Name} is in use by {string.Join(", ", inUse.Take(MaxListed))}"
+                + (inUse.Length > MaxListed ? $" and {inUse.Length - MaxListed} more" : ""), ErrorCodes.InUse);
         return lost.Select(task => Detach(task, network.Id)).Append(Change.Delete(network));
     }
 

@@ -5,27 +5,27 @@ using Orchestrator.Contracts;
 namespace Orchestrator.Manager.Api.Networks;
 
 /// <summary>
-/// The networks that every node has of its own, as an engine shows them. A service is attached to one by its name; a
-/// client learns that name by asking for the network in the scope of the swarm.
+/// The predefined networks of every node, as an engine reports them. A service attaches to one by name, which a
+/// client gets by inspecting the network in swarm scope.
 /// </summary>
 internal static class PredefinedNetworks
 {
     public const string SwarmScope = "swarm";
     public const string LocalScope = "local";
 
-    /// <summary>Characters of an id that lists show, and that are enough to name a network by.</summary>
+    /// <summary>The length of a short id, as shown in lists and accepted as a reference.</summary>
     public const int ShortId = 12;
 
     private static readonly string[] Names = [NodeNetworks.Bridge, NodeNetworks.Host, NodeNetworks.None];
 
     public static IEnumerable<NetworkDto> All => Names.Select(name => Write(name, IdOf(name), LocalScope));
 
-    /// <param name="text">a name, or an id as lists show it</param>
-    /// <returns>null when it is none of these</returns>
+    /// <param name="text">a name, or a short or full id</param>
+    /// <returns>null if it is not a predefined network</returns>
     public static string? NameOf(string text) => Names.FirstOrDefault(
         name => name == text || (text.Length >= ShortId && IdOf(name).StartsWith(text, StringComparison.Ordinal)));
 
-    /// <param name="scope">one that services can be attached to is of the swarm's</param>
+    /// <param name="scope">swarm scope returns the form that services can attach to</param>
     public static NetworkDto? Find(string text, string scope) => NameOf(text) is not { } name
         ? null
         : Write(name, scope == SwarmScope ? name : IdOf(name), scope == SwarmScope ? SwarmScope : LocalScope);
@@ -43,8 +43,7 @@ internal static class PredefinedNetworks
         Labels = StringMap.Empty,
     };
 
-    /// <summary>64 hex characters, the same on every node: whoever reads it at one manager may name it at another.
-    /// </summary>
+    /// <summary>64 hex characters, identical on every node, so that an id from one manager works on all.</summary>
     private static string IdOf(string name) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"swarmnet/{name}")));
 }

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>The managers' group as nodes and info show it.</summary>
+/// <summary>Maps the Raft group's status for the node and info endpoints.</summary>
 internal static class GroupMapper
 {
     public static ManagerStatusDto Status(GroupStatus group, GroupMember member) => new()

@@ -4,12 +4,12 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>Whether the managers can do without one of them. Pure.</summary>
+/// <summary>Checks that the cluster keeps its quorum without a given manager. Pure.</summary>
 internal static class ManagerLoss
 {
-    /// <summary>What the decision to let it go rests on: that the others stay managers.</summary>
-    /// <param name="force">even if those who would be left could decide nothing</param>
-    /// <exception cref="ApiException">they cannot do without it</exception>
+    /// <summary>Returns the demotion's preconditions: the other managers must remain managers.</summary>
+    /// <param name="force">allow a loss of quorum</param>
+    /// <exception cref="ApiException">the node is the last manager, or the quorum would be lost</exception>
     public static IEnumerable<Change> Decide(StateSnapshot state, GroupStatus group, Node node, bool force)
     {
         var others = state.Nodes.Values
@@ -17,7 +17,7 @@ internal static class ManagerLoss
             .ToArray();
         if (others.Length == 0)
             throw ApiException.Bad(NodeRefusals.LastToDemote);
-        // Those who are being demoted already do not count as left, whether they are gone yet or not.
+        // Managers that are being demoted do not count, even if they are still Raft members.
         var left = RemainingVoters.Of(group, member => others.Any(other => other.Id == member.Node));
         if (group.MemberOf(node.Id) is { Votes: true })
             RequireQuorum(node, left, force);

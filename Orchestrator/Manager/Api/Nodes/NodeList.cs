@@ -21,7 +21,7 @@ internal static class NodeList
             && filters.Any("membership", IsAccepted));
     }
 
-    /// <summary>A node has its row only when it is accepted.</summary>
+    /// <summary>A node record exists only after the node was accepted.</summary>
     private static bool IsAccepted(string membership) => membership switch
     {
         "accepted" => true,

@@ -8,8 +8,8 @@ using Orchestrator.Manager.Clustering;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
-/// The list of all nodes as it was last sent. Every waiting client polls it several times a second, and it is the same
-/// as long as the nodes' table is the same object and the managers stand as before.
+/// Caches the serialized node list, which waiting clients poll several times a second. It stays valid while the node
+/// table is the same instance and the Raft group's status is unchanged.
 /// </summary>
 internal sealed class NodeListCache
 {

@@ -8,8 +8,8 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>Nodes for one answer.</summary>
-/// <param name="trust">what every node trusts</param>
+/// <summary>Maps nodes for one response.</summary>
+/// <param name="trust">the cluster's CA information</param>
 internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
 {
     private const string OverlayPlugin = "Network/overlay";
@@ -42,9 +42,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
             : "",
     };
 
-    /// <summary>
-    /// A node that answers, but whose engine does not, runs nothing new: a list of nodes must show that.
-    /// </summary>
+    /// <summary>A ready node whose engine is down shows as disconnected, because it cannot start tasks.</summary>
     private static NodeState StateOf(Node node) =>
         node.IsReady && node.Description.RuntimeError.Length > 0
             ? NodeState.Disconnected
@@ -61,7 +59,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
     public static PlatformDto Platform(Platform platform) =>
         new() { Architecture = Wire.OrNull(platform.Architecture), Os = Wire.OrNull(platform.Os) };
 
-    /// <summary>Of <c>Volume/local</c>.</summary>
+    /// <summary>Parses a value such as <c>Volume/local</c>.</summary>
     public static PluginDto Plugin(string plugin)
     {
         var slash = plugin.IndexOf('/', StringComparison.Ordinal);
@@ -104,7 +102,7 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
         return labels;
     }
 
-    /// <summary>What carries the cluster's networks is the node's own, whatever its engine has.</summary>
+    /// <summary>The daemon provides the overlay driver itself, regardless of the engine's plugins.</summary>
     private static ImmutableArray<string> PluginsOf(NodeDescription description) =>
         description.Networking is { Error.Length: 0 } && !description.Plugins.Contains(OverlayPlugin)
             ? description.Plugins.Add(OverlayPlugin)

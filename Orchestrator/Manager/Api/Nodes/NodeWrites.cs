@@ -13,9 +13,7 @@ namespace Orchestrator.Manager.Api.Nodes;
 /// <summary>Changes and removes nodes.</summary>
 internal static class NodeWrites
 {
-    /// <summary>
-    /// Another role is a wish: who belongs to the managers' group follows it, one member after the other.
-    /// </summary>
+    /// <summary>A role change sets the desired role. Raft membership follows, one member at a time.</summary>
     /// <param name="force">a manager is demoted even if that costs the quorum or the gateway's last node</param>
     public static Task UpdateAsync(
         ManagerContext manager, NodeVersion target, NodeSpec spec, bool force, CancellationToken ct)
@@ -51,9 +49,9 @@ internal static class NodeWrites
         }, ct);
     }
 
-    /// <summary>Gives up the node's unfinished tasks in the same step: nobody would ever report on them.</summary>
-    /// <param name="force">a worker goes even if it is up; a manager only if it is down, but then whatever its removal
-    /// costs the others</param>
+    /// <summary>Also marks the node's unfinished tasks as orphaned, since their status will never arrive.</summary>
+    /// <param name="force">removes a worker even if it is up; removes a manager only if it is down, but then even
+    /// at the cost of the quorum</param>
     public static Task RemoveAsync(ManagerContext manager, string name, bool force, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state =>
         {
@@ -62,13 +60,13 @@ internal static class NodeWrites
             var group = manager.Group.Status;
             if (group.MemberOf(node.Id) is not null)
             {
-                RequireMayGo(node, group, force);
+                RequireRemovable(node, group, force);
                 return ManagerLoss.Decide(state, group, node, force).Concat(removal);
             }
             if (node.IsReady && !force)
                 throw ApiException.Bad($"node {node.Id} is not down and can't be removed");
             if (!force)
-                RequireEnded(state, node);
+                RequireTasksStopped(state, node);
             return removal;
         }, ct);
 
@@ -91,8 +89,8 @@ internal static class NodeWrites
             throw ApiException.Bad(problem);
     }
 
-    /// <summary>Its tasks are given up, and replaced at once: exclusive ones must not run on.</summary>
-    private static void RequireEnded(StateSnapshot state, Node node)
+    /// <summary>Removal replaces the node's tasks immediately, so exclusive ones must have stopped.</summary>
+    private static void RequireTasksStopped(StateSnapshot state, Node node)
     {
         var running = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()).ToArray();
         if (node.Status.State == NodeState.Unknown && running.Length > 0)
@@ -108,7 +106,7 @@ internal static class NodeWrites
                 + ", or use --force if you are sure that the host is powered off");
     }
 
-    private static void RequireMayGo(Node node, GroupStatus group, bool force)
+    private static void RequireRemovable(Node node, GroupStatus group, bool force)
     {
         if (!node.IsDown || !force)
             throw ApiException.Bad($"node {node.Id} is a cluster manager and is a member of the raft cluster. "
@@ -135,5 +133,5 @@ internal static class NodeWrites
 }
 
 /// <summary>The node to change, as the caller last saw it.</summary>
-/// <param name="Name">id, name or the beginning of an id</param>
+/// <param name="Name">an id, name or id prefix</param>
 internal readonly record struct NodeVersion(string Name, ulong Version);

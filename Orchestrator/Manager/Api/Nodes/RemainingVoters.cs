@@ -2,16 +2,16 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>The managers with a vote that would be left, as they are seen from here.</summary>
+/// <summary>The voters that would remain after a removal, as seen from this manager.</summary>
 internal readonly record struct RemainingVoters(int All, int Reachable)
 {
-    /// <summary>How many must agree.</summary>
+    /// <summary>The quorum size.</summary>
     public int Needed => (All / 2) + 1;
 
-    /// <summary>How many of them may fail; negative: they could decide nothing.</summary>
+    /// <summary>How many more voters may fail; negative means loss of quorum.</summary>
     public int Margin => Reachable - Needed;
 
-    /// <summary>A sentence on how many are left and how many of them may fail.</summary>
+    /// <summary>A sentence for error messages.</summary>
     public string Text => $"{All} {(All == 1 ? "manager" : "managers")} would remain, {Reachable} reachable: "
         + Margin switch
         {

@@ -2,10 +2,10 @@ using Orchestrator.Core.Recovery;
 
 namespace Orchestrator.Manager.Api.Recovery;
 
-/// <summary>What may protect a backup.</summary>
+/// <summary>Validates backup passphrases.</summary>
 internal static class Passphrases
 {
-    /// <exception cref="ApiException">there is none, or it is too long</exception>
+    /// <exception cref="ApiException">the passphrase is missing or too long</exception>
     public static string Checked(string? passphrase)
     {
         if (string.IsNullOrEmpty(passphrase))
@@ -15,7 +15,7 @@ internal static class Passphrases
         return passphrase;
     }
 
-    /// <exception cref="ApiException">it cannot protect a new backup</exception>
+    /// <exception cref="ApiException">the passphrase is missing, too long, or too short for a new backup</exception>
     public static string ForNew(string? passphrase) => Checked(passphrase).Length >= BackupKey.ShortestPassphrase
         ? passphrase!
         : throw ApiException.Bad($"Passphrase: shorter than {BackupKey.ShortestPassphrase} characters. A backup "

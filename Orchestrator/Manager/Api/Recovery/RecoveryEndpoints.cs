@@ -11,9 +11,7 @@ using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api.Recovery;
 
-/// <summary>
-/// For operators: the cluster's state out to a file and back, and a new key for a manager's log.
-/// </summary>
+/// <summary>Backup and restore of the cluster state, and rotation of a manager's Raft log key.</summary>
 internal sealed class RecoveryEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -23,9 +21,7 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         routes.MapPost("/swarmnet/v1/rotate-key", RotateKeyAsync).Requires(Verb.Update, "encryption-key");
     }
 
-    /// <summary>
-    /// As of a moment after the request came; with <c>consistency=stale</c> as this manager knows it, leader or not.
-    /// </summary>
+    /// <summary>Reads linearizably; <c>consistency=stale</c> uses the local state and needs no leader.</summary>
     private async Task BackupAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
@@ -36,14 +32,14 @@ internal sealed class RecoveryEndpoints(ApiContext context)
         await StateBackup.WriteAsync(http.Response.Body, image, passphrase, manager.Ids, http.RequestAborted);
     }
 
-    /// <summary>Of this manager alone: each has a key of its own.</summary>
+    /// <summary>Rotates only this manager's key; each manager has its own.</summary>
     private async Task RotateKeyAsync(HttpContext http) =>
         await context.RequireManager(http).Group.RotateKeyAsync(http.RequestAborted);
 
     private async Task RestoreAsync(HttpContext http)
     {
         NodeRefusals.RequireOutside(context.Node.Status);
-        // Whoever reads it counts the bytes.
+        // The backup reader enforces its own size limit.
         http.Features.GetRequiredFeature<IHttpMaxRequestBodySizeFeature>().MaxRequestBodySize = null;
         var request = await RestoreRequestReader.ReadAsync(http.Request.Body, http.RequestAborted);
         var restored = await context.Node.RestoreAsync(request, http.Request.Body, http.RequestAborted);

@@ -5,19 +5,19 @@ using Orchestrator.Contracts;
 namespace Orchestrator.Manager.Api.Recovery;
 
 /// <summary>
-/// The beginning of a restore's body: the length of a <see cref="RestoreRequestDto"/> (4 bytes, big-endian), the JSON
-/// of it, and then the backup. So the passphrase is in no header and no address, which others log.
+/// Reads a restore request's body: the length of a <see cref="RestoreRequestDto"/> (4 bytes, big-endian), its JSON,
+/// then the backup. This keeps the passphrase out of headers and URLs, which may be logged.
 /// </summary>
 internal static class RestoreRequestReader
 {
-    private const int MostJson = 64 * 1024;
+    private const int MaxJsonBytes = 64 * 1024;
 
-    /// <summary>Leaves the body where the backup begins.</summary>
-    /// <exception cref="ApiException">not such a body</exception>
+    /// <summary>Leaves the stream positioned at the start of the backup.</summary>
+    /// <exception cref="ApiException">the body is malformed</exception>
     public static async Task<RestoreCommand> ReadAsync(Stream body, CancellationToken ct)
     {
         var length = BinaryPrimitives.ReadUInt32BigEndian(await TakeAsync(body, sizeof(uint), ct));
-        if (length > MostJson)
+        if (length > MaxJsonBytes)
             throw Malformed();
         var dto = Parse(await TakeAsync(body, (int)length, ct));
         return new RestoreCommand

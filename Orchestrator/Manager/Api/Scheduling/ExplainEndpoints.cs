@@ -19,7 +19,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
-/// <summary>Why tasks go where they go, or nowhere. Nothing is written, and every node is looked at.</summary>
+/// <summary>Explains placement decisions and pending tasks. Read-only, and evaluates every node.</summary>
 internal sealed class ExplainEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -33,7 +33,7 @@ internal sealed class ExplainEndpoints(ApiContext context)
 
     private DateTimeOffset Now => context.Time.GetUtcNow();
 
-    /// <summary>What waits of its newest template, else of an older one, else what would come next.</summary>
+    /// <summary>Explains pending tasks of the newest template, else of an older one, else the next task.</summary>
     private async Task ExplainServiceAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);

@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Scheduling;
 
 internal static class ExplainMapper
 {
-    private const int MostFailing = 5;
+    private const int MaxFailing = 5;
 
     public static ServiceExplanationDto Write(
         StateSnapshot state, Service service, WaitingTasks? waiting, Explanation next,
@@ -22,13 +22,13 @@ internal static class ExplainMapper
         WaitingSince = waiting?.Since,
         Err = waiting is null ? null : Wire.OrNull(waiting.Reason),
         Next = Write(next),
-        Failing = Wire.ListOrNull([.. failing.Take(MostFailing)], slot => Write(state, slot)),
+        Failing = Wire.ListOrNull([.. failing.Take(MaxFailing)], slot => Write(state, slot)),
         FailingTasks = failing.Count,
         Unready = Wire.ListOrNull(
-            [.. unready.Take(MostFailing)],
+            [.. unready.Take(MaxFailing)],
             task => new UnreadyTaskDto { Name = state.NameOf(task), Err = task.Status.Error }),
         UnreadyTasks = unready.Count,
-        Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MostRefusals)], closed =>
+        Closed = Wire.ListOrNull([.. ClosedPorts.Of(state, service).Take(Explanation.MaxRefusals)], closed =>
             new ClosedPortsDto
             {
                 NodeId = closed.Node.Id.Value, Name = NameOf(closed.Node), Why = closed.Why,

@@ -7,13 +7,13 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
-/// <summary>Evens out where tasks run.</summary>
+/// <summary>Rebalances tasks across nodes.</summary>
 internal sealed class RebalanceEndpoints(ApiContext context)
 {
-    private const int UsualMoves = 10;
+    private const int DefaultMoves = 10;
 
-    /// <summary>They are written in one step.</summary>
-    private const int MostMoves = 1000;
+    /// <summary>All moves are written in one transaction.</summary>
+    private const int MoveLimit = 1000;
 
     public void Map(IEndpointRouteBuilder routes) => routes.MapPost("/swarmnet/v1/rebalance", RebalanceAsync)
         .Requires(Verb.Update, "placement");
@@ -23,9 +23,9 @@ internal sealed class RebalanceEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, WireJson.Default.RebalanceRequestDto);
         manager.Audit?.IsDryRun = request.DryRun == true;
-        var most = request.MaxMoves ?? UsualMoves;
-        if (most is < 1 or > MostMoves)
-            throw ApiException.Bad($"MaxMoves: {most} is not a number from 1 to {MostMoves}");
+        var most = request.MaxMoves ?? DefaultMoves;
+        if (most is < 1 or > MoveLimit)
+            throw ApiException.Bad($"MaxMoves: {most} is not a number from 1 to {MoveLimit}");
         var usage = await UsagePlacement.ReadAsync(
             manager, manager.State.Services.Values.Select(service => service.Spec), http.RequestAborted);
         var rebalancing = new RebalanceWrites(manager, request.Services ?? [], most, usage);

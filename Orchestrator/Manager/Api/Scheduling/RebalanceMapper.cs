@@ -5,8 +5,8 @@ namespace Orchestrator.Manager.Api.Scheduling;
 
 internal static class RebalanceMapper
 {
-    /// <summary>Services that are told as left alone.</summary>
-    private const int MostLeftAlone = 100;
+    /// <summary>The maximum number of skipped services in a response.</summary>
+    private const int MaxSkipped = 100;
 
     private const int MaxHotNodes = 10;
 
@@ -15,7 +15,7 @@ internal static class RebalanceMapper
         Moves = [.. plan.Moves.Select(Write)],
         LeftAlone =
         [
-            .. plan.LeftAlone.Take(MostLeftAlone).Select(
+            .. plan.LeftAlone.Take(MaxSkipped).Select(
                 left => new LeftAloneDto { Service = left.Service.UniqueName!, Why = left.Why }),
         ],
         UnderWay = plan.UnderWay,

@@ -5,8 +5,8 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
-/// <summary>Marks tasks that are to run elsewhere; the rest follows from that.</summary>
-/// <param name="services">what the user names; none = all</param>
+/// <summary>Marks the tasks to move. Reconciliation then replaces them.</summary>
+/// <param name="services">the services that the user named; empty selects all</param>
 internal sealed class RebalanceWrites(
     ManagerContext manager, IReadOnlyList<string> services, int maxMoves, UsageSnapshot usage)
 {
@@ -20,7 +20,7 @@ internal sealed class RebalanceWrites(
         return Rebalancer.Plan(state, scope, manager.Time.GetUtcNow(), usage);
     }
 
-    /// <returns>what was begun</returns>
+    /// <returns>the plan that was started</returns>
     public async Task<RebalancePlan> BeginAsync(CancellationToken ct)
     {
         var plan = Plan(manager.State);

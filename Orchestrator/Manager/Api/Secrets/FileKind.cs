@@ -4,7 +4,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Secrets, or configs: what differs between them.</summary>
+/// <summary>The differences between secrets and configs.</summary>
 internal sealed record FileKind
 {
     public static FileKind Secret { get; } = new()
@@ -27,12 +27,12 @@ internal sealed record FileKind
 
     public required string Name { get; init; }
 
-    /// <summary>The data of each has fewer.</summary>
+    /// <summary>The exclusive upper limit on the data size.</summary>
     public required int Bytes { get; init; }
 
     public required Func<FileId, string, TaskFile> New { get; init; }
 
-    /// <summary>By what a user names it.</summary>
+    /// <summary>Looks up by id, name or id prefix.</summary>
     public required Func<StateSnapshot, string, TaskFile> Find { get; init; }
 
     public required Func<StateSnapshot, IEnumerable<TaskFile>> All { get; init; }

@@ -7,7 +7,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Versions of secrets, or of configs: docker's clients do not know them, and see the newest only.</summary>
+/// <summary>Endpoints for versions of secrets or configs. Docker clients see only the newest version.</summary>
 internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
 {
     public void Map(IEndpointRouteBuilder routes)

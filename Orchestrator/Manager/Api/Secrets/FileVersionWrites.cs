@@ -9,18 +9,18 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Gives secrets and configs other data under their name.</summary>
+/// <summary>Rotates secrets and configs by storing a new version under the same name.</summary>
 internal static class FileVersionWrites
 {
-    /// <param name="next">what is wanted, made from the version that has the name now</param>
-    /// <param name="deferred">names of services that do not follow, because the caller updates them later</param>
-    /// <returns>the version that has the name then: not a new one when the content is what is wanted</returns>
+    /// <param name="next">builds the desired version from the current one</param>
+    /// <param name="deferred">names of services to skip, because the caller updates them later</param>
+    /// <returns>the resulting current version, which is not new if the content is unchanged</returns>
     public static Task<(FileId Id, bool IsNew)> AddAsync(
         ManagerContext manager, FileKind kind, string name, Func<TaskFile, TaskFile> next, string[] deferred,
         CancellationToken ct) =>
         PutAsync(manager, kind, name, versions => next(versions[0]), deferred, ct);
 
-    /// <param name="number">of the version whose data is wanted again; null: of the one before the newest</param>
+    /// <param name="number">the version whose data to restore; null for the previous version</param>
     /// <inheritdoc cref="AddAsync"/>
     public static Task<(FileId Id, bool IsNew)> RollBackAsync(
         ManagerContext manager, FileKind kind, string name, ulong? number, CancellationToken ct) =>
@@ -42,14 +42,14 @@ internal static class FileVersionWrites
     private static TaskFile Find(FileKind kind, TaskFile[] versions, ulong? number)
     {
         var name = versions[0].Name;
-        if (number is not { } asked)
+        if (number is not { } requested)
             return versions.ElementAtOrDefault(1)
                 ?? throw ApiException.Bad($"{kind.Name} {name} has no previous version");
-        return versions.FirstOrDefault(file => file.Number == asked) ?? throw ApiException.Missing(
-            $"{kind.Name} {name} has no stored version {asked}: see swarmnet {kind.Name} history {name}");
+        return versions.FirstOrDefault(file => file.Number == requested) ?? throw ApiException.Missing(
+            $"{kind.Name} {name} has no stored version {requested}: see swarmnet {kind.Name} history {name}");
     }
 
-    /// <param name="wantedOf">from all versions, newest first</param>
+    /// <param name="wantedOf">builds the desired version from all versions, newest first</param>
     private static async Task<(FileId Id, bool IsNew)> PutAsync(
         ManagerContext manager, FileKind kind, string name, Func<TaskFile[], TaskFile> wantedOf, string[] deferred,
         CancellationToken ct)
@@ -83,9 +83,7 @@ internal static class FileVersionWrites
         return (newest, newest == id);
     }
 
-    /// <summary>
-    /// How long the comparison takes tells nothing of the data. A plugin's value is unknown, so it always differs.
-    /// </summary>
+    /// <summary>Compares in constant time. A plugin's value is unknown, so it always differs.</summary>
     private static bool HasContentOf(TaskFile present, TaskFile wanted) => present.IsTemplate == wanted.IsTemplate
         && present.Driver is null && wanted.Driver is null
         && CryptographicOperations.FixedTimeEquals(present.Data.Span, wanted.Data.Span);

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Secrets, or configs.</summary>
+/// <summary>Endpoints for either secrets or configs.</summary>
 internal sealed class TaskFileEndpoints(ApiContext context, FileKind kind)
 {
     public void Map(IEndpointRouteBuilder routes)

@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Secrets;
 
 internal static class TaskFileList
 {
-    /// <summary>Of each name the one that has it now.</summary>
+    /// <summary>Lists only the current version of each name.</summary>
     public static IEnumerable<TaskFile> Find(FileKind kind, StateSnapshot state, HttpContext http)
     {
         var filters = ListFilters.Of(http, "id", "name", "names", "label");
@@ -14,7 +14,7 @@ internal static class TaskFileList
             !file.IsReplaced && IsNamed(file, filters) && filters.Labels("label", file.Labels));
     }
 
-    /// <summary>Unlike other objects these are found by their id or their name, when both are asked for.</summary>
+    /// <summary>Unlike for other objects, the id and name filters are combined with OR.</summary>
     private static bool IsNamed(TaskFile file, ListFilters filters) =>
         filters["id"].Count + filters["name"].Count + filters["names"].Count == 0
         || filters["id"].Any(id => file.Id.Value.StartsWith(id, StringComparison.Ordinal))

@@ -9,10 +9,10 @@ namespace Orchestrator.Manager.Api.Secrets;
 
 internal static class TaskFileMapper
 {
-    /// <summary>The templates of Go, which is all that there is.</summary>
+    /// <summary>The only supported templating driver.</summary>
     private const string Templates = "golang";
 
-    /// <exception cref="ApiException">something that is not available</exception>
+    /// <exception cref="ApiException">the driver or templating is not supported</exception>
     public static TaskFile Read(FileKind kind, FileId id, TaskFileSpecDto dto)
     {
         var driver = dto.Driver is { Name.Length: > 0 } or { Options.Count: > 0 } ? dto.Driver : null;
@@ -45,7 +45,7 @@ internal static class TaskFileMapper
         },
     };
 
-    /// <summary>Another version of the file: what is not sent stays as it is, but for the data.</summary>
+    /// <summary>Builds the next version. Omitted fields keep their value, except for the data.</summary>
     /// <inheritdoc cref="Read(FileKind, FileId, TaskFileSpecDto)"/>
     public static TaskFile ReadNext(FileKind kind, TaskFile present, TaskFileSpecDto dto)
     {
@@ -64,7 +64,7 @@ internal static class TaskFileMapper
             : next;
     }
 
-    /// <summary>All versions of a file, the newest first, with who uses which.</summary>
+    /// <summary>All versions of a file, newest first, with the services that use each.</summary>
     public static IReadOnlyList<FileVersionDto> WriteVersions(StateSnapshot state, TaskFile file)
     {
         var revisions = state.Revisions.Values.SelectMany(

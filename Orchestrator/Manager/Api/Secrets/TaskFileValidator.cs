@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Secrets;
 
-/// <summary>Refuses secrets and configs that docker refuses, in its words.</summary>
+/// <summary>Validates secrets and configs with Docker's rules and error messages.</summary>
 internal static class TaskFileValidator
 {
     private const int NameLength = 64;

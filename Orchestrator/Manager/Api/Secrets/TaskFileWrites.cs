@@ -24,10 +24,8 @@ internal static class TaskFileWrites
             : [Change.Create(created)], ct);
     }
 
-    /// <summary>
-    /// Clients that deploy a stack again send each file as it is: when nothing is new, it keeps its version.
-    /// </summary>
-    /// <param name="wanted">has for an id what the caller named: an id, a name or the beginning of an id</param>
+    /// <summary>Redeploying a stack resends every file, so an unchanged file keeps its version.</summary>
+    /// <param name="wanted">its id holds the caller's reference: an id, name or id prefix</param>
     /// <param name="hasData">the caller sent data, which must be the stored data</param>
     /// <param name="version">as the caller last saw it</param>
     public static Task UpdateAsync(
@@ -51,14 +49,14 @@ internal static class TaskFileWrites
             ClusterLevel.Require(manager, Formats.Pods, PodFeatures.TemplateFields);
     }
 
-    /// <returns>nothing when it has these labels</returns>
+    /// <returns>no changes if the labels are the same</returns>
     public static IEnumerable<Change> Relabelled(
         TaskFile file, ImmutableSortedDictionary<string, string> labels, DateTimeOffset now) =>
         labels.SequenceEqual(file.Labels)
             ? []
             : [Change.Update(file with { Labels = labels, Meta = file.Meta.Touched(now) })];
 
-    /// <summary>With all that have had the name before.</summary>
+    /// <summary>Removes the file and all its earlier versions.</summary>
     /// <param name="retains">the history of its stack keeps the versions that it needs</param>
     public static Task RemoveAsync(
         ManagerContext manager, FileKind kind, string name, bool retains, CancellationToken ct) =>
@@ -100,7 +98,7 @@ internal static class TaskFileWrites
             $"secret '{file.Name}' is in use by {user} of {BackupCatalog.Describe("", volume)}", ErrorCodes.InUse);
     }
 
-    /// <summary>What is not sent stays as it is. How long the comparison takes tells nothing of the data.</summary>
+    /// <summary>Ignores omitted fields. Compares the data in constant time.</summary>
     private static bool IsSame(TaskFile file, TaskFile wanted, bool hasData) => file.Name == wanted.Name
         && (!hasData || CryptographicOperations.FixedTimeEquals(wanted.Data.Span, file.Data.Span))
         && (wanted.Driver is null || (file.Driver is not null && Canonical.Same(wanted.Driver, file.Driver)))

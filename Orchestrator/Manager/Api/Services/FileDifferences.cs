@@ -5,12 +5,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>How two specifications differ in the secrets and configs that their tasks get: by versions, not by ids.
-/// </summary>
+/// <summary>Diffs the secrets and configs of two service specs, showing versions instead of ids.</summary>
 internal static class FileDifferences
 {
-    /// <summary>Mode 0444: everybody may read, as clients have it when nothing is said.</summary>
-    private const uint CommonMode = 0b100_100_100;
+    /// <summary>Mode 0444 (world-readable), the clients' default.</summary>
+    private const uint DefaultMode = 0b100_100_100;
 
     public static IEnumerable<SpecChangeDto> Between(StateSnapshot state, ServiceSpec before, ServiceSpec after)
     {
@@ -19,7 +18,7 @@ internal static class FileDifferences
             .Concat(Between(state, "config", old.Configs, next.Configs));
     }
 
-    /// <summary>What has another version in the second one: <c>secret db_password: version 3</c>; else empty.</summary>
+    /// <summary>Lists the files whose version changed, as <c>secret db_password: version 3</c>; or empty.</summary>
     public static string Versions(StateSnapshot state, ServiceSpec before, ServiceSpec after)
     {
         var old = SpecReferences.FilesOf(before).Select(one => one.Id).ToHashSet();
@@ -49,7 +48,7 @@ internal static class FileDifferences
 
     private static (string Name, string Target) Place(FileReference one) => (one.Name, one.Target);
 
-    /// <summary>What people do not choose as a rule is left out when it is as usual.</summary>
+    /// <summary>Omits the target, mode and owner if they have their default values.</summary>
     private static string Text(StateSnapshot state, FileReference one)
     {
         var file = state.Secrets.GetValueOrDefault(one.Id.Value)
@@ -59,7 +58,7 @@ internal static class FileDifferences
             file is null ? "since removed" : Version(file),
             one.IsPinned ? "pinned" : "",
             one.Target == one.Name ? "" : $"at {one.Target}",
-            one.Mode == CommonMode ? "" : $"mode 0{Convert.ToString(one.Mode, 8)}",
+            one.Mode == DefaultMode ? "" : $"mode 0{Convert.ToString(one.Mode, 8)}",
             one.User is "" or "0" && one.Group is "" or "0" ? "" : $"owner {one.User}:{one.Group}",
         ];
         return string.Join(", ", details.Where(detail => detail.Length > 0));

@@ -8,14 +8,14 @@ using Orchestrator.Manager.Api.Images;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>
-/// Gives a service another version of its image, pinned to what the registry has under the tag at this moment. All else
-/// stays, and the service's own policy says how its tasks are replaced.
+/// Updates a service's image, pinned to the digest that the tag currently resolves to. Nothing else changes, and the
+/// service's update policy controls how its tasks are replaced.
 /// </summary>
 internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registries)
 {
-    /// <param name="tag">empty: the one that the service has, asked for anew</param>
+    /// <param name="tag">if empty, the service's current tag is resolved again</param>
     /// <param name="named">instead of a tag, an image of the same repository</param>
-    /// <exception cref="ApiException">it could not be done; the service is as it was</exception>
+    /// <exception cref="ApiException">the update failed; the service is unchanged</exception>
     public async Task<ServiceHookAnswerDto> RunAsync(ServiceHook hook, string tag, string named, CancellationToken ct)
     {
         while (true)
@@ -25,7 +25,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             var wanted = Wanted(service.Spec, tag, named);
             var found = await ResolveAsync(service, wanted, mayStayOpen: tag.Length + named.Length > 0, ct);
             var changed = found.Image != before;
-            // Whoever was overtaken asks again: the registry's answer may be older than the one that counts by now.
+            // After a concurrent image change, resolve again: this digest may be older than the stored one.
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
                 manager, hook.ServiceId, spec => spec.Template.Container.Image == before ? With(spec, found) : null,
                 $"hook {hook.Id}", ct);
@@ -70,19 +70,17 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
             $"image: '{named}' is not in {present.Name}, the only repository that this webhook accepts");
     }
 
-    /// <param name="mayStayOpen">
-    /// another tag was named: if only its nodes can ask the registry, each asks for itself
-    /// </param>
+    /// <param name="mayStayOpen">a tag was given, so it may stay unpinned for each node to resolve</param>
     private async Task<Resolved> ResolveAsync(
         Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
     {
         var pushed = GeneratedTags.Find(manager.State, wanted);
-        // Images that somebody brings to the nodes have no digest of a registry by which they are found.
-        var nodesHaveIt = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
-        if (nodesHaveIt && !mayStayOpen)
+        // Images preloaded on the nodes cannot be found by a registry digest.
+        var isPreloaded = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
+        if (isPreloaded && !mayStayOpen)
             throw ApiException.Conflict($"the nodes do not query a registry for service {service.Spec.Name} (label "
                 + $"{ServiceOptions.Pull.Label}): specify a tag with ?tag=…");
-        if (nodesHaveIt || wanted.Digest.Length > 0)
+        if (isPreloaded || wanted.Digest.Length > 0)
             return new Resolved(wanted.Text);
         var header = PullCredentials.For(manager.State, service, wanted.Text);
         try
@@ -129,7 +127,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         return spec with { Template = template with { Placement = placement } };
     }
 
-    /// <summary>The stored platforms also stand for the images of the other containers.</summary>
+    /// <summary>Intersects with the stored platforms, which also cover the other containers' images.</summary>
     private static ImmutableArray<Platform> Narrowed(ImmutableArray<Platform> stored, ImmutableArray<Platform> found) =>
         found.IsEmpty ? stored
         : stored.Intersect(found).ToImmutableArray() is { IsEmpty: false } common ? common
@@ -137,7 +135,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
 
     private sealed record Resolved(string Image)
     {
-        /// <summary>Empty: it may run anywhere, as far as is known.</summary>
+        /// <summary>Empty if no platform restriction is known.</summary>
         public ImmutableArray<Platform> Platforms { get; init; } = [];
 
         public string? Warning { get; init; }

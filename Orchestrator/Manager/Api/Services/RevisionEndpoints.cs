@@ -13,7 +13,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>What a service was, what it would become, and the ways back and on.</summary>
+/// <summary>Endpoints for a service's revisions, update preview, rollback, promotion and abort.</summary>
 internal sealed class RevisionEndpoints(ApiContext context)
 {
     private const string Service = "/swarmnet/v1/services/{id}";

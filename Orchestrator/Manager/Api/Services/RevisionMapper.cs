@@ -30,7 +30,7 @@ internal static class RevisionMapper
         ];
     }
 
-    /// <param name="state">with <paramref name="next"/> in it, and the tasks as they are</param>
+    /// <param name="state">contains <paramref name="next"/> and the unchanged tasks</param>
     public static ServiceChangeDto Write(
         StateSnapshot state, Service old, Service next, IReadOnlyList<string>? warnings)
     {

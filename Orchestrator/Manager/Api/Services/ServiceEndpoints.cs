@@ -116,15 +116,15 @@ internal sealed class ServiceEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var target = http.RouteText("id");
-        // A full id alone is taken for a part of a stack's removal.
+        // A removal by full id would be treated as part of a stack removal.
         if (http.Flag("single"))
             target = Lookups.Service(manager.State, target).Spec.Name;
         Respond.Warn(http, await ServiceWrites.RemoveAsync(manager, target, http.RequestAborted));
         await Respond.EmptyAsync(http);
     }
 
-    /// <summary>What the request says of credentials; when it says nothing, those that are stored stay.</summary>
-    /// <param name="keepsPod">the client knows only the main image, so its empty header says nothing of others</param>
+    /// <summary>Selects the request's registry credentials, or the stored ones if it has no header.</summary>
+    /// <param name="keepsPod">the client knows only the main image, so an empty header spares the others</param>
     private static Func<Service, string> RegistryAuth(HttpContext http, bool keepsPod)
     {
         if (RegistryHeader.Text(http) is { } header)

@@ -12,7 +12,7 @@ namespace Orchestrator.Manager.Api.Services;
 
 internal static class ServiceMapper
 {
-    /// <param name="insertDefaults">only for showing: see <see cref="SpecDefaults"/></param>
+    /// <param name="insertDefaults">for display only: see <see cref="SpecDefaults"/></param>
     public static ServiceDto Write(
         StateSnapshot state, Service service, bool insertDefaults, DateTimeOffset now) => new()
     {
@@ -38,7 +38,7 @@ internal static class ServiceMapper
                 continue;
             if (!NodeFitness.IsLost(state, task) && task.Status.State != TaskState.Complete)
                 wanted.Add(task.Place);
-            if (IsThere(state, task))
+            if (IsRunning(state, task))
                 running.Add(task.Place);
             completed += task.Status.State == TaskState.Complete ? 1UL : 0;
         }
@@ -55,17 +55,15 @@ internal static class ServiceMapper
         };
     }
 
-    /// <summary>
-    /// It runs, and is to go on: what stops or was lost has a task in its place, and counts once with that.
-    /// </summary>
-    private static bool IsThere(StateSnapshot state, ServiceTask task) =>
+    /// <summary>Excludes stopping and lost tasks, whose replacements are counted instead.</summary>
+    private static bool IsRunning(StateSnapshot state, ServiceTask task) =>
         task is { Desired: <= TaskState.Complete, Status.CurrentState: TaskState.Running }
         && !NodeFitness.IsLost(state, task);
 
     private static ServiceSpecDto? Previous(StateSnapshot state, Service service) =>
         Revisions.Previous(state, service) is { } before ? ServiceSpecMapper.Write(before) : null;
 
-    /// <summary>Without ports and networks there is nothing to say, and Docker shows an empty spec.</summary>
+    /// <summary>Without ports and networks, the endpoint's spec is empty, as in Docker.</summary>
     private static EndpointDto Endpoint(StateSnapshot state, Service service)
     {
         var spec = service.Spec.Endpoint;

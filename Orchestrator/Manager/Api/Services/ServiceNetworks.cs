@@ -8,14 +8,14 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>
-/// The networks that a spec names. Clients write ids or names; what is stored is the id, or the name of one of the
-/// node's own networks.
+/// Resolves the networks in a spec. Clients send ids or names. The stored form is the id, or the name for a
+/// predefined node-local network.
 /// </summary>
 internal static class ServiceNetworks
 {
     private const string Field = "TaskTemplate.Networks";
 
-    /// <exception cref="ApiException">there is no such network, or they do not go together</exception>
+    /// <exception cref="ApiException">a network does not exist, or the networks cannot be combined</exception>
     public static ServiceSpec Resolve(StateSnapshot state, ServiceSpec spec)
     {
         spec = WithIds(state, spec);
@@ -60,7 +60,7 @@ internal static class ServiceNetworks
         }
     }
 
-    /// <summary>Who is on the host's own network, or on none, has no address that others could reach it at.</summary>
+    /// <summary>A task on a node-local network has no address that other nodes can reach.</summary>
     private static void RequireAlone(
         NetworkAttachment own, ImmutableArray<NetworkAttachment> networks, ImmutableArray<PortConfig> ports)
     {

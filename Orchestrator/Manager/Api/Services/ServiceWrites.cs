@@ -29,9 +29,7 @@ internal static class ServiceWrites
         return (service.Id, await manager.UntilAcceptedAsync(state => Creation(state, service), ct));
     }
 
-    /// <summary>
-    /// Where the tasks of such a service would go; refused as its creation would be, and nothing is written.
-    /// </summary>
+    /// <summary>Dry run of a create: validates the service and plans its placement without writing.</summary>
     public static (PlacementPlan Plan, ImmutableArray<Change> Changes) Plan(
         ManagerContext manager, ServiceSpec spec, UsageSnapshot usage)
     {
@@ -67,12 +65,12 @@ internal static class ServiceWrites
         if (state.ServiceNamed(asked.Spec.Name) is not null)
             throw ApiException.Conflict(
                 $"name conflicts with an existing object: service {asked.Spec.Name} already exists");
-        DependencyValidator.CheckRing(asked, state);
+        DependencyValidator.CheckCycles(asked, state);
         return Revisions.First(state, Connected(state, asked, asked.Meta.CreatedAt, out var more))
             .AddRange(PathBinder.Inherit(state, asked.Spec, asked.Meta.CreatedAt)).AddRange(more);
     }
 
-    /// <summary>What older managers cannot read or do.</summary>
+    /// <summary>Rejects features that an older manager in the cluster does not support.</summary>
     private static void RequireLevel(ManagerContext manager, ServiceSpec spec)
     {
         if (PodFeatures.FirstOf(spec.Template) is { } feature)
@@ -95,8 +93,8 @@ internal static class ServiceWrites
             ClusterLevel.Require(manager, Formats.Secrets, "services with secrets or configs");
     }
 
-    /// <summary>The service with the networks that it names, its addresses on them, and its published ports.</summary>
-    /// <param name="more">goes last in the transaction</param>
+    /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
+    /// <param name="more">changes to append to the transaction</param>
     private static Service Connected(
         StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> more)
     {
@@ -128,7 +126,7 @@ internal static class ServiceWrites
             ? new(400, problem, ErrorCodes.InUse) { ConflictsWith = conflict.Owner is { } name ? [name] : null }
             : ApiException.Bad(problem);
 
-    /// <param name="authOf">the credentials for the image's registry, of what is stored</param>
+    /// <param name="authOf">selects the registry credentials, given the stored service</param>
     public static Task<IReadOnlyList<string>> UpdateAsync(
         ManagerContext manager, ServiceVersion target, ServiceSpec spec, Func<Service, string> authOf,
         CancellationToken ct, bool isDeployment = false)
@@ -142,9 +140,9 @@ internal static class ServiceWrites
         }, UpdateState.Updating, Revisions.InProgress, isDeployment, ct);
     }
 
-    /// <summary>An update that somebody else than a person asks for.</summary>
-    /// <param name="change">null: the service is not what it was, and stays</param>
-    /// <param name="madeBy">for the history</param>
+    /// <summary>An automated update, such as from a deploy webhook.</summary>
+    /// <param name="change">returns null to skip the update because the service has changed meanwhile</param>
+    /// <param name="madeBy">the author recorded in the revision history</param>
     /// <returns>null if it was not changed</returns>
     public static async Task<IReadOnlyList<string>?> ChangeAsync(
         ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string madeBy,
@@ -158,7 +156,7 @@ internal static class ServiceWrites
             if (changed is null)
                 return [];
             SpecValidator.Check(changed, old.Spec);
-            var changes = Following(
+            var changes = UpdateChanges(
                     state, old, old with { Spec = changed }, UpdateState.Updating, Revisions.InProgress,
                     manager.Time.GetUtcNow())
                 .Select(made => made.Value is ServiceRevision revision
@@ -169,7 +167,7 @@ internal static class ServiceWrites
         return changed is null ? null : warnings;
     }
 
-    /// <summary>What an update would make of the service; refused as that would be, and nothing is written.</summary>
+    /// <summary>Dry run of an update: validates it and computes the result without writing.</summary>
     /// <returns>the state with the changed service in it</returns>
     public static (StateSnapshot State, Service Service) PlanUpdate(
         ManagerContext manager, Service old, ServiceSpec spec, bool isDeployment = false)
@@ -178,7 +176,7 @@ internal static class ServiceWrites
         RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var state = manager.State;
-        var changes = Following(
+        var changes = UpdateChanges(
             state, old, Changed(state, old, spec, isDeployment), UpdateState.Updating, "", manager.Time.GetUtcNow());
         ServicePrivileges.Preview(manager, state, changes);
         PathVolumeAdmission.Admit(state, changes, manager.UserAgent);
@@ -187,10 +185,8 @@ internal static class ServiceWrites
         return (next, next.Service(old.Id)!);
     }
 
-    /// <summary>
-    /// The service becomes what it was, see <see cref="Revisions.Previous"/>; a second time, what it is now.
-    /// </summary>
-    /// <param name="number">another revision than the previous one</param>
+    /// <summary>Rolls back to <see cref="Revisions.Previous"/>. A second rollback undoes the first.</summary>
+    /// <param name="number">a specific revision instead of the previous one</param>
     /// <returns>also the warnings about dangerous settings that the rollback brings back</returns>
     public static async Task<IReadOnlyList<string>> RollBackAsync(
         ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct)
@@ -198,7 +194,7 @@ internal static class ServiceWrites
         string[] hazards = [];
         var warnings = await ReplaceAsync(manager, target, (state, old) =>
         {
-            var before = number is { } asked ? Kept(state, old, asked).Spec : Revisions.Previous(state, old)
+            var before = number is { } asked ? StoredRevision(state, old, asked).Spec : Revisions.Previous(state, old)
                 ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
             hazards = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
@@ -226,16 +222,16 @@ internal static class ServiceWrites
                     + $"run swarmnet service rm {spec.Name}");
             var auth = Revisions.AuthFor(spec, old);
             var next = old with { Spec = spec, RegistryAuth = auth.Length > 0 ? auth : recordedAuth };
-            return Following(state, old, next, UpdateState.RollbackStarted, Revisions.AskedFor, now);
+            return UpdateChanges(state, old, next, UpdateState.RollbackStarted, Revisions.AskedFor, now);
         }, ct);
         return [.. hazards, .. warnings];
     }
 
-    /// <summary>The tasks that an update has replaced so far do well: the others follow.</summary>
+    /// <summary>Accepts the tasks updated so far, and continues the update with the rest.</summary>
     public static Task PromoteAsync(ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
         DecideAsync(manager, target, (_, service, now) => [Revisions.Promoted(service, now)], ct);
 
-    /// <summary>The tasks that an update has replaced so far go back to what the others are.</summary>
+    /// <summary>Cancels the update, and rolls back the tasks updated so far.</summary>
     public static Task<IReadOnlyList<string>> AbortAsync(
         ManagerContext manager, ServiceVersion target, CancellationToken ct) =>
         DecideAsync(manager, target, (state, service, now) =>
@@ -244,7 +240,7 @@ internal static class ServiceWrites
                 : throw ApiException.Conflict($"service {service.Spec.Name} has no revision to roll back to: see "
                     + $"swarmnet service history {service.Spec.Name}"), ct);
 
-    /// <summary>What becomes of an update that is not through.</summary>
+    /// <summary>Applies a decision to an update that is in progress or paused.</summary>
     private static Task<IReadOnlyList<string>> DecideAsync(ManagerContext manager, ServiceVersion target,
         Func<StateSnapshot, Service, DateTimeOffset, ImmutableArray<Change>> decide, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state =>
@@ -278,26 +274,26 @@ internal static class ServiceWrites
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }
 
-    private static IEnumerable<Change> Following(
+    private static IEnumerable<Change> UpdateChanges(
         StateSnapshot state, Service old, Service next, UpdateState begins, string message, DateTimeOffset now,
         bool isDeployment = false)
     {
         if (JobRuns.InTheWay(old, next.Spec) is { } run)
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
-        DependencyValidator.CheckRing(next, state);
+        DependencyValidator.CheckCycles(next, state);
         return Revisions.Next(state, old, Connected(state, next, now, out var more), begins, message, now, isDeployment)
             .Concat(more);
     }
 
-    private static ServiceRevision Kept(StateSnapshot state, Service service, ulong number) =>
+    private static ServiceRevision StoredRevision(StateSnapshot state, Service service, ulong number) =>
         state.Revision(service.Id, number) ?? throw ApiException.Missing(
             $"service {service.Spec.Name} has no stored revision {number}: see swarmnet service history "
             + service.Spec.Name);
 
     /// <summary>
-    /// Stores the new state of the service as its next revision. The caller's version must be the stored one when this
-    /// is applied; only a revision that is cleaned up meanwhile makes it try again.
+    /// Stores the changed service as its next revision. The caller's version must still be current when the change is
+    /// applied. Only the concurrent cleanup of a revision causes a retry.
     /// </summary>
     private static Task<IReadOnlyList<string>> ReplaceAsync(
         ManagerContext manager, ServiceVersion target, Func<StateSnapshot, Service, Service> change,
@@ -308,7 +304,7 @@ internal static class ServiceWrites
             if (old.Meta.Version != target.Version)
                 throw ApiException.OutOfSequence();
             var next = change(state, old);
-            var changes = Following(state, old, next, begins, message, manager.Time.GetUtcNow(), isDeployment);
+            var changes = UpdateChanges(state, old, next, begins, message, manager.Time.GetUtcNow(), isDeployment);
             // A deployment protects all one-shots itself, and a forced update is the way to stop one.
             var sparesRun = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
@@ -317,5 +313,5 @@ internal static class ServiceWrites
 }
 
 /// <summary>The service to change, as the caller last saw it.</summary>
-/// <param name="Name">id, name or the beginning of an id</param>
+/// <param name="Name">an id, name or id prefix</param>
 internal readonly record struct ServiceVersion(string Name, ulong Version);

@@ -9,10 +9,10 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>What differs between two specifications, in the words of the API. Defaults are no difference.</summary>
+/// <summary>Compares two specs, using API field names. An explicit default equals an omitted value.</summary>
 internal static class SpecDifferences
 {
-    /// <summary>Lists whose items mean nothing by themselves.</summary>
+    /// <summary>Lists that are compared as a whole, not item by item.</summary>
     private static readonly string[] Commands =
     [
         "TaskTemplate.ContainerSpec.Args", "TaskTemplate.ContainerSpec.Command",
@@ -59,20 +59,20 @@ internal static class SpecDifferences
     private static void CompareLists(string field, string[] before, string[] after, List<SpecChangeDto> changes)
     {
         string[] gone = [.. before.Except(after)];
-        string[] come = [.. after.Except(before)];
-        if (Commands.Contains(field) || (gone.Length == 0 && come.Length == 0))
+        string[] added = [.. after.Except(before)];
+        if (Commands.Contains(field) || (gone.Length == 0 && added.Length == 0))
             changes.Add(new SpecChangeDto
             {
                 Field = field, Before = string.Join(' ', before), After = string.Join(' ', after),
             });
         else
-            AddEach(field, gone, come, changes);
+            AddEach(field, gone, added, changes);
     }
 
-    private static void AddEach(string field, string[] gone, string[] come, List<SpecChangeDto> changes)
+    private static void AddEach(string field, string[] gone, string[] added, List<SpecChangeDto> changes)
     {
         changes.AddRange(gone.Select(item => new SpecChangeDto { Field = field, Before = item }));
-        changes.AddRange(come.Select(item => new SpecChangeDto { Field = field, After = item }));
+        changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = item }));
     }
 
     private static IEnumerable<string> Names(JsonNode? node) =>

@@ -102,7 +102,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     {
         var awaited = ServiceOptions.DependsOn.Of(spec);
         var kept = awaited.RemoveAll(after => after.Condition == StartCondition.Completed
-            && !(state.ServiceNamed(after.Service) is { } job && StartGate.HasCome(state, job, after.Condition))
+            && !(state.ServiceNamed(after.Service) is { } job && StartGate.HasReached(state, job, after.Condition))
             && revision.Services.Any(service => service.Spec.Name == after.Service && IsSkipped(service.Spec)));
         if (kept.Length == awaited.Length)
             return spec.Labels;

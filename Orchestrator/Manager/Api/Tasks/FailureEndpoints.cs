@@ -24,7 +24,7 @@ internal sealed class FailureEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;
-        var services = http.Argument("services").Split(',').Select(state.ServiceMeant).OfType<Service>();
+        var services = http.Argument("services").Split(',').Select(state.ResolveService).OfType<Service>();
         var tasks = FailureCauses.Of(state, services, context.Time.GetUtcNow()).Select(task => Write(state, task));
         return Respond.JsonAsync(http, new FailuresDto { Tasks = [.. tasks] }, FailureJson.Wire.FailuresDto);
     }

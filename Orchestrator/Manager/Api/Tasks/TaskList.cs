@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Tasks;
 
-/// <summary>Tasks by filters. Those for service and node use the store's indexes: waiting clients poll.</summary>
+/// <summary>Filters tasks. Service and node filters use the store's indexes, because clients poll with them.</summary>
 internal static class TaskList
 {
     public static IEnumerable<ServiceTask> Find(StateSnapshot state, HttpContext http)
@@ -29,7 +29,7 @@ internal static class TaskList
             && SpecFits(state, task, filters));
     }
 
-    /// <summary>Names and labels are those of the revision, so that tasks of removed services are found too.</summary>
+    /// <summary>For a removed service, matches the name and labels of the task's revision.</summary>
     private static bool SpecFits(StateSnapshot state, ServiceTask task, ListFilters filters)
     {
         if (filters["name"].Count == 0 && filters["label"].Count == 0)
@@ -46,7 +46,7 @@ internal static class TaskList
         return nodes.Count > 0 ? nodes.SelectMany(node => state.TasksOn(node).Values) : state.Tasks.Values;
     }
 
-    /// <summary>A removed service is known by its id as long as it has tasks.</summary>
+    /// <summary>A removed service can be found by its ID as long as it has tasks.</summary>
     private static ServiceId Service(StateSnapshot state, string text)
     {
         var id = ServiceId.From(text);

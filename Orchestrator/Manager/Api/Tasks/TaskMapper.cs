@@ -14,7 +14,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Tasks;
 
-/// <summary>Tasks for one answer: those of a revision share its template.</summary>
+/// <summary>Maps the tasks of one response. Tasks of the same revision share a template DTO.</summary>
 internal sealed class TaskMapper(StateSnapshot state)
 {
     private readonly Dictionary<(ServiceId, ulong), TaskSpecDto> _templates = [];
@@ -42,7 +42,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         GenericResources = Wire.ListOrNull(task.Grant?.Generic ?? [], ResourceMapper.Generic),
     };
 
-    /// <summary>What name filters compare with: <c>service.slot.taskid</c>; for slot 0 the node's id.</summary>
+    /// <summary>The name that filters match: <c>service.slot.taskid</c>, with the node ID in place of slot 0.</summary>
     public static string NameOf(ServiceSpec spec, ServiceTask task) =>
         task.Slot == 0 ? $"{spec.Name}.{task.NodeId ?? task.OnlyNode}.{task.Id}" : $"{spec.Name}.{task.Slot}.{task.Id}";
 
@@ -60,7 +60,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         return labels.Add(LabelNames.RestartReplaces, restart.Replaces.Value).Add(LabelNames.RestartNotBefore, start);
     }
 
-    /// <summary>Docker counts these from 0, and its clients wait for that number for ever.</summary>
+    /// <summary>Docker numbers job slots from 0, and its clients would wait forever for slot 0.</summary>
     private static bool IsNumberedJob(ServiceTask task) => task is { Run: > 0, Slot: > 0 };
 
     private TaskStatusDto Status(ServiceTask task, string? blocked) => new()
@@ -83,7 +83,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         PortStatus = new() { Ports = Wire.ListOrNull(task.Status.Ports, ServiceSpecMapper.Port) },
     };
 
-    /// <summary>Why it waits, has failed, or is about to be stopped; empty when there is nothing to say.</summary>
+    /// <summary>Why the task is waiting, has failed, or is about to be stopped; empty if there is no problem.</summary>
     public string Problem(ServiceTask task) => OtherProblem(task) ?? CrashLoop(task);
 
     /// <summary>The task's <see cref="Problem"/> is that its slot keeps failing.</summary>
@@ -130,7 +130,7 @@ internal sealed class TaskMapper(StateSnapshot state)
             ? $"node {node.Description.Hostname} is down: this is the task's last known state"
             : null;
 
-    /// <summary>Only one outside the task's slot: within a slot, the listing shows the handover.</summary>
+    /// <summary>Reports only a predecessor in another slot: within a slot, the task list shows the handover.</summary>
     private string? Predecessor(ServiceTask task)
     {
         if (task is not { Desired: TaskState.Ready, Status.State: TaskState.Ready }
@@ -147,8 +147,7 @@ internal sealed class TaskMapper(StateSnapshot state)
         return $"waiting for {name} to stop, because it writes to the same mount";
     }
 
-    /// <summary>The versions of secrets and configs that it was replaced for; null when it was not, or not for them.
-    /// </summary>
+    /// <summary>The new secret and config versions that caused the task's replacement; otherwise null.</summary>
     private string? NewerFiles(ServiceTask task)
     {
         if (task.Desired <= TaskState.Complete || SpecReferences.FilesOf(state.SpecOf(task)).IsEmpty)

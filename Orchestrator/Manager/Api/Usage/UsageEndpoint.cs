@@ -7,13 +7,13 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Usage;
 
-/// <summary>What the running tasks of the whole cluster use at this moment: their nodes are asked.</summary>
+/// <summary>Queries the nodes for the current resource usage of all running tasks.</summary>
 internal sealed class UsageEndpoint(ApiContext context)
 {
-    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/swarmnet/v1/usage", AnswerAsync)
+    public void Map(IEndpointRouteBuilder routes) => routes.MapGet("/swarmnet/v1/usage", RespondAsync)
         .Requires(Verb.Read, "usage");
 
-    private async Task AnswerAsync(HttpContext http)
+    private async Task RespondAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
         var state = manager.State;

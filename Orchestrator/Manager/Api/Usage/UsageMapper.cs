@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Usage;
 
 internal static class UsageMapper
 {
-    /// <param name="readings">of those tasks whose nodes have told</param>
+    /// <param name="readings">omits tasks whose nodes did not respond</param>
     public static UsageDto Write(
         StateSnapshot state, IEnumerable<ServiceTask> tasks, IReadOnlyDictionary<TaskId, TaskStats> readings) =>
         new()

@@ -3,6 +3,7 @@ using Orchestrator.Control.Scheduling.Locality;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Options;
+using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Volumes;
 

@@ -3,7 +3,7 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>What the turns of all hooks work with.</summary>
+/// <summary>The dependencies shared by all webhook deliveries.</summary>
 internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSender Sender, TimeProvider Time)
 {
     public Chance Chance { get; init; } = new();
@@ -12,16 +12,16 @@ internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSen
 }
 
 /// <summary>
-/// One hook while this manager leads. Each turn sends some events and writes once how far it came: so many events cost
-/// few entries of the log, and a leader that is lost has sent few that the next one sends again.
+/// Delivers to one webhook while this manager is the leader. Each turn sends a batch of events and stores the progress
+/// once. This keeps Raft entries few, and limits the duplicates that a new leader sends.
 /// </summary>
 internal sealed class HookLine(HookContext context) : IAsyncDisposable
 {
-    private const int MostInATurn = 100;
+    private const int MaxEventsPerTurn = 100;
 
-    private static readonly TimeSpan LongestTurn = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxTurnDuration = TimeSpan.FromSeconds(1);
 
-    /// <summary>After a write that failed.</summary>
+    /// <summary>The retry delay after a failed write.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
     private readonly HookChannel _channel = new(context);
@@ -30,17 +30,16 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
     private HookProbing _probing;
     private bool _isUnwritten;
 
-    /// <summary>When there is something to do although nothing happens; null: never.</summary>
+    /// <summary>When the next turn is due even without new events; null: never.</summary>
     public DateTimeOffset? Due { get; private set; }
 
-    /// <param name="stored">the hook as it is written</param>
     public bool HasWork(Hook stored, StateSnapshot state) => _hook?.Meta.Version != stored.Meta.Version
         || !ReferenceEquals(_seen, state.Events) || Due <= context.Time.GetUtcNow();
 
-    /// <exception cref="ProposalException">the log has ended</exception>
+    /// <exception cref="ProposalException">the Raft log is shutting down</exception>
     public async Task TakeTurnAsync(Hook stored, StateSnapshot state, CancellationToken ct)
     {
-        // What is not written yet counts, unless somebody has changed the hook meanwhile.
+        // Keep the unwritten progress, unless the webhook was modified in the meantime.
         if (_hook?.Meta.Version != stored.Meta.Version)
             (_hook, _probing, _isUnwritten) = (stored, HookProbing.Resuming(stored.Progress), false);
         _seen = state.Events;
@@ -55,7 +54,7 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
             if (step.Send is not { } send)
                 break;
             Due = context.Time.GetUtcNow();
-            var isOver = sent >= MostInATurn || context.Time.GetElapsedTime(begin) > LongestTurn;
+            var isOver = sent >= MaxEventsPerTurn || context.Time.GetElapsedTime(begin) > MaxTurnDuration;
             if (isOver && send.Reason != HookReason.Probe) // a probe belongs to the retry before it
                 break;
             await SendAsync(plan, send, state.Cluster!.Id, ct);
@@ -64,7 +63,7 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
             await WriteAsync(_hook, ct);
     }
 
-    /// <summary>Not during a turn.</summary>
+    /// <summary>Must not be called during a turn.</summary>
     public ValueTask DisposeAsync() => _channel.DisposeAsync();
 
     private async Task SendAsync(HookPlan plan, HookSend send, ClusterId cluster, CancellationToken ct)
@@ -73,7 +72,7 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
         var now = context.Time.GetUtcNow();
         _probing = _probing.After(send, answer, now);
         var progress = plan.After(_hook!.Progress, send, answer, now, context.Chance.Next());
-        _isUnwritten |= !ReferenceEquals(progress, _hook.Progress); // a probe in vain changes nothing
+        _isUnwritten |= !ReferenceEquals(progress, _hook.Progress); // a failed probe changes nothing
         _hook = _hook with { Progress = progress };
     }
 
@@ -82,7 +81,7 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
         try
         {
             var applied = await context.Proposer.ProposeAsync(Transaction.Of(Change.Update(hook)), ct);
-            // A refusal is the word of somebody who has changed or removed it: that counts.
+            // A rejection means that the webhook was modified or removed; the stored version wins.
             _hook = applied.Accepted ? hook with { Meta = hook.Meta with { Version = applied.Index } } : null;
             _isUnwritten = false;
         }

@@ -11,7 +11,6 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
     private readonly SortedDictionary<string, HookLine> _lines = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Task> _turns = new(StringComparer.Ordinal);
 
-    /// <summary>Until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         try

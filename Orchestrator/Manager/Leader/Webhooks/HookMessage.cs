@@ -5,7 +5,7 @@ using Orchestrator.Manager.Events;
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>An event as it is sent: a CloudEvent 1.0 in JSON.</summary>
-/// <param name="Id">the same each time that it is sent, so that receivers know what they have</param>
+/// <param name="Id">the same for every attempt, so that receivers can deduplicate</param>
 internal sealed record HookMessage(string Id, byte[] Body)
 {
     public const string ContentType = "application/cloudevents+json";

@@ -6,32 +6,32 @@ namespace Orchestrator.Manager.Leader.Webhooks;
 /// <summary>Why an event is sent now.</summary>
 internal enum HookReason
 {
-    /// <summary>All before it are through.</summary>
+    /// <summary>The next event in order.</summary>
     Next,
 
-    /// <summary>To find out whether the address takes others than the one that is stuck.</summary>
+    /// <summary>Tests whether the receiver accepts events other than the stuck one.</summary>
     Probe,
 
-    /// <summary>It is the first of an object that the others do not wait for.</summary>
+    /// <summary>The oldest event of an object that was set aside, so that it does not block other objects.</summary>
     Aside,
 
-    /// <summary>Somebody wants it once more.</summary>
+    /// <summary>A user requested redelivery.</summary>
     Again,
 }
 
 internal sealed record HookSend(HookReason Reason, ClusterEvent Event);
 
-/// <param name="Progress">with what needs no sending behind it</param>
-/// <param name="Send">null: nothing now</param>
-/// <param name="WakeAt">when to look again although nothing happens; null: never</param>
+/// <param name="Progress">advanced past the events that need no delivery</param>
+/// <param name="Send">null if nothing is due</param>
+/// <param name="WakeAt">when to plan again even without new events; null: never</param>
 internal sealed record HookStep(HookProgress Progress, HookSend? Send, DateTimeOffset? WakeAt);
 
-/// <summary>Looks for an event that the address takes while another one is stuck.</summary>
-/// <param name="Tries">in vain</param>
-/// <param name="NextTry">not before that</param>
+/// <summary>Tracks the probes for an event that the receiver accepts while another event is stuck.</summary>
+/// <param name="Tries">the number of failed probes</param>
+/// <param name="NextTry">the earliest time for the next probe</param>
 internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
 {
-    /// <summary>Shorter than those of one event: all others wait for this.</summary>
+    /// <summary>Shorter than an event's retry backoff, because all other events are waiting.</summary>
     private static readonly Backoff Pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     /// <summary>
@@ -63,15 +63,15 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     };
 }
 
-/// <param name="Status">of HTTP; 0: no answer came</param>
-/// <param name="Error">empty when the event was taken</param>
+/// <param name="Status">the HTTP status; 0 if there was no response</param>
+/// <param name="Error">empty if the event was accepted</param>
 internal sealed record HookAnswer(int Status, string Error)
 {
-    private const int LongestError = 200;
+    private const int MaxLength = 200;
 
     public bool IsTaken => Error.Length == 0;
 
-    /// <summary>The address wants no other try before that.</summary>
+    /// <summary>The minimum retry delay that the receiver requested.</summary>
     public TimeSpan Pause { get; init; }
 
     /// <summary>The failure is known to concern the receiver and not the event, so no event may overtake it.</summary>
@@ -80,53 +80,53 @@ internal sealed record HookAnswer(int Status, string Error)
     public static HookAnswer Outage(string error) => new(0, Shortened(error)) { IsOutage = true };
 
     /// <summary>Errors are stored, so text from a receiver must be bounded.</summary>
-    public static string Shortened(string error) => error.Length > LongestError ? $"{error[..LongestError]}…" : error;
+    public static string Shortened(string error) => error.Length > MaxLength ? $"{error[..MaxLength]}…" : error;
 }
 
 /// <summary>
-/// What a hook sends next, and what follows from the answer. Events go out in their order. One that is refused again
-/// and again while others are taken holds up its own object only. Pure.
+/// Decides what a webhook sends next, and updates its progress from the response. Events are sent in order. An event
+/// that is rejected repeatedly while others are accepted is set aside, and blocks only its own object. Pure.
 /// </summary>
-/// <param name="log">what has happened</param>
-/// <param name="fits">which events the hook wants</param>
+/// <param name="log">the retained events</param>
+/// <param name="fits">the webhook's event filter</param>
 internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
 {
-    /// <summary>Of deliveries that came through, and of those that did not.</summary>
-    private const int MostPast = 20;
+    /// <summary>Deliveries kept in the history, per outcome.</summary>
+    private const int MaxHistory = 20;
 
-    /// <summary>Objects that others do not wait for. Each write of the hook has some 130 bytes of each.</summary>
-    private const int MostAside = 1000;
+    /// <summary>Objects that can be set aside. Each adds about 130 bytes to every write of the webhook.</summary>
+    private const int MaxAside = 1000;
 
-    /// <summary>From here on their events are given up sooner, so that there is room for others.</summary>
-    private const int ManyAside = MostAside / 2;
+    /// <summary>From this count on, events that were set aside expire sooner, to make room for others.</summary>
+    private const int ManyAside = MaxAside / 2;
 
     /// <summary>
-    /// Of one event, before it is found out whether others are taken. Once is enough while some wait aside: that the
-    /// address takes others is known.
+    /// Attempts for one event before probing with others. One attempt suffices while objects are set aside, because
+    /// the receiver is then known to accept other events.
     /// </summary>
     private const int TriesBeforeProbe = 3;
 
-    /// <summary>As long as an event is tried.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromHours(24);
+    /// <summary>How long an event is retried.</summary>
+    private static readonly TimeSpan RetryPeriod = TimeSpan.FromHours(24);
 
-    /// <summary>The same for those aside, while they are many.</summary>
-    private static readonly TimeSpan CrowdedPatience = TimeSpan.FromMinutes(15);
+    /// <summary>How long an event that was set aside is retried, while many are set aside.</summary>
+    private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
 
-    /// <summary>However long the address wants to be left alone.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromHours(1);
+    /// <summary>Caps the retry delay that the receiver requests.</summary>
+    private static readonly TimeSpan MaxPause = TimeSpan.FromHours(1);
 
     private static readonly Backoff Pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
 
-    /// <summary>How far what is written may be behind: much less than the log forgets.</summary>
-    private const int MostUnwritten = EventLog.Limit / 10;
+    /// <summary>Events by which the stored progress may lag. Far fewer than the event log retains.</summary>
+    private const int MaxUnwritten = EventLog.Limit / 10;
 
-    private static readonly TimeSpan LongestUnwritten = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxUnwrittenAge = TimeSpan.FromHours(1);
 
     public HookStep Next(HookProgress progress, HookProbing probing, DateTimeOffset now)
     {
         foreach (var place in progress.Again)
-            if (log.Find(place) is { } asked)
-                return Send(progress, HookReason.Again, asked);
+            if (log.Find(place) is { } requested)
+                return Send(progress, HookReason.Again, requested);
             else
                 progress = progress with { Again = progress.Again.Remove(place) };
         var isStuck = progress.Stuck?.NextTry > now;
@@ -148,7 +148,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
             if (!probing.IsThrottled)
                 return Send(progress, HookReason.Next, log.Find(progress.Stuck!.Place)!);
         }
-        // Behind the others: each of these may cost as long as an answer is waited for.
+        // Events that were set aside come last: each may take a full response timeout.
         while (progress.Aside.FirstOrDefault(one => one.NextTry <= now) is { } due)
             if (log.Find(due.Place) is { } waiting)
                 return Send(progress, HookReason.Aside, waiting);
@@ -171,7 +171,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
             ? progress.Aside.First(one => one.Place == place)
             : IsSame(progress.Stuck, send.Event) ? progress.Stuck : null;
         var isCrowded = send.Reason == HookReason.Aside && progress.Aside.Length >= ManyAside;
-        var tried = Tried(before, send, answer, now, isCrowded ? CrowdedPatience : Patience, chance);
+        var tried = Tried(before, send, answer, now, isCrowded ? ShortRetryPeriod : RetryPeriod, chance);
         var isOver = tried.Outcome != HookOutcome.Waiting;
         return send.Reason switch
         {
@@ -188,10 +188,10 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
     }
 
     /// <summary>
-    /// What was only passed over need not be written at once, but the next leader must find all that is behind it.
+    /// Progress past skipped events is written lazily, but before the log drops events that the next leader needs.
     /// </summary>
     public bool IsFarBehind(HookProgress written) => log.FirstBehind(written.Done) is { } first
-        && (log.CountBehind(written.Done) > MostUnwritten || log.NewestAt - first.At > LongestUnwritten);
+        && (log.CountBehind(written.Done) > MaxUnwritten || log.NewestAt - first.At > MaxUnwrittenAge);
 
     private static HookStep Send(HookProgress progress, HookReason reason, ClusterEvent one) =>
         new(progress, new HookSend(reason, one), null);
@@ -199,7 +199,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
     private static DateTimeOffset? WakeAt(HookProgress progress, DateTimeOffset? probe) =>
         progress.Aside.Select(one => one.NextTry).Append(progress.Stuck?.NextTry).Append(probe).Min();
 
-    /// <summary>Stands for all that is not kept any more.</summary>
+    /// <summary>A placeholder for the events that are no longer retained.</summary>
     private ClusterEvent Gap() => new()
     {
         Place = log.Forgotten, At = log.ForgottenAt, Type = EventMapper.Daemon, Action = "history",
@@ -208,7 +208,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
 
     private static bool IsGap(ClusterEvent one) => one.Type == EventMapper.Daemon;
 
-    /// <summary>A gap grows while it waits.</summary>
+    /// <summary>A gap is matched by name, because its cursor advances while it waits.</summary>
     private static bool IsSame(HookDelivery? before, ClusterEvent one) => before is not null
         && (IsGap(one) ? before.Event == NameOf(one) : before.Place == one.Place);
 
@@ -216,14 +216,14 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
         aside.Any(first => first.Subject == one.Subject);
 
     /// <summary>
-    /// The first event of another object. Whoever refuses one may refuse all of its kind, and many of a kind happen at
-    /// once: so at each try it is another one, by turns the next in their order and the newest of another kind.
+    /// Picks the first event of another object. A receiver may reject all events of one type, and those come in bursts.
+    /// So the probes alternate between the next event in order and the newest event of another type.
     /// </summary>
-    /// <param name="tries">of other events so far</param>
+    /// <param name="tries">the number of probes so far</param>
     private ClusterEvent? ProbeOf(HookProgress progress, int tries)
     {
         var needed = progress.Aside.IsEmpty ? TriesBeforeProbe : 1;
-        if (progress.Stuck is not { } stuck || stuck.Tries < needed || progress.Aside.Length >= MostAside
+        if (progress.Stuck is not { } stuck || stuck.Tries < needed || progress.Aside.Length >= MaxAside
             || log.Find(stuck.Place) is null)
             return null;
         var known = progress.Aside.Select(one => one.Subject).Append(stuck.Subject).ToHashSet(StringComparer.Ordinal);
@@ -241,8 +241,8 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
     }
 
     /// <summary>
-    /// The address takes events, but not the one that is stuck: nobody waits for that, nor for those that were passed
-    /// over. Where there is no room for these the way ends, and the one that was taken comes once more in its turn.
+    /// After a successful probe, sets aside the stuck event and the events that the probe skipped. If the limit is
+    /// reached, the cursor stops there, and the probe's event is later sent again in order.
     /// </summary>
     private HookProgress Overtaken(HookProgress progress, EventPlace taken, DateTimeOffset now)
     {
@@ -251,7 +251,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
         {
             if (one.Place != taken && fits(one) && !Waits(aside, one))
             {
-                if (aside.Length == MostAside)
+                if (aside.Length == MaxAside)
                     break;
                 aside = aside.Add(Due(one, now));
             }
@@ -260,7 +260,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
         return progress with { Done = done, Stuck = null, Aside = aside };
     }
 
-    /// <summary>The next event of that object is its first one now, or nothing of it is left to wait.</summary>
+    /// <summary>Advances an object that was set aside to its next event, or removes it if none is left.</summary>
     private HookProgress Released(HookProgress progress, HookDelivery first, DateTimeOffset now)
     {
         var next = log.Behind(first.Place).TakeWhile(one => !one.Place.IsBehind(progress.Done))
@@ -276,7 +276,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
     private static HookProgress Ended(HookProgress progress, HookDelivery delivery)
     {
         var past = progress.Past.Add(delivery);
-        if (past.Count(one => one.Outcome == delivery.Outcome) > MostPast)
+        if (past.Count(one => one.Outcome == delivery.Outcome) > MaxHistory)
             past = past.Remove(past.First(one => one.Outcome == delivery.Outcome));
         return progress with { Past = past };
     }
@@ -289,14 +289,14 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
         var isLast = send.Reason == HookReason.Again || (!IsGap(send.Event) && now - first >= patience);
         var outcome = answer.IsTaken ? HookOutcome.Delivered : isLast ? HookOutcome.GivenUp : HookOutcome.Waiting;
         var pause = Pauses.Delay(tries, chance);
-        var asked = answer.Pause < LongestPause ? answer.Pause : LongestPause;
+        var requested = answer.Pause < MaxPause ? answer.Pause : MaxPause;
         return Of(send.Event) with
         {
             Outcome = outcome,
             Tries = tries,
             FirstTry = first,
             LastTry = now,
-            NextTry = outcome == HookOutcome.Waiting ? now + (asked > pause ? asked : pause) : null,
+            NextTry = outcome == HookOutcome.Waiting ? now + (requested > pause ? requested : pause) : null,
             Status = answer.Status,
             Error = answer.Error,
         };

@@ -10,19 +10,19 @@ using Orchestrator.Raft;
 namespace Orchestrator.Manager.Leader.Webhooks;
 
 /// <summary>
-/// Sends events to addresses that people named: without redirects and without a proxy, and to this host or its link
-/// only where that was allowed. The address that is connected to is checked, whatever a name meant before.
+/// Sends events to user-supplied URLs, without redirects or a proxy. Local and link-local addresses need explicit
+/// permission. The IP address is checked at connect time, which prevents DNS rebinding.
 /// </summary>
 /// <param name="managers">addresses of all managers: any of them may send next</param>
 internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProvider time) : IDisposable
 {
-    /// <summary>Of an answer, in bytes; only its status counts.</summary>
-    private const int MostOfAnswer = 16 * 1024;
+    /// <summary>Only the status of a response is needed.</summary>
+    private const int MaxResponseBytes = 16 * 1024;
 
-    /// <summary>For one try, from the look-up of the name to the head of the answer.</summary>
+    /// <summary>The timeout of one attempt, from the DNS lookup to the response headers.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    // Connections are kept and used again: one that was allowed must not serve who is not.
+    // Separate pools: a restricted webhook must not reuse a connection to a local address.
     private readonly HttpMessageInvoker _outside = Open(name => OutsideAsync(name, managers));
     private readonly HttpMessageInvoker _anywhere = Open(name => Dns.GetHostAddressesAsync(name));
 
@@ -51,8 +51,8 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
             })
             {
                 IsOutage = isSlack && status is not (400 or 413),
-                Pause = response.Headers.RetryAfter is { } asked
-                    ? asked.Delta ?? asked.Date - time.GetUtcNow() ?? TimeSpan.Zero
+                Pause = response.Headers.RetryAfter is { } retryAfter
+                    ? retryAfter.Delta ?? retryAfter.Date - time.GetUtcNow() ?? TimeSpan.Zero
                     : TimeSpan.Zero,
             };
         }
@@ -91,7 +91,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
             catch (HttpRequestException e) when (isFirst
                 && e.HttpRequestError is HttpRequestError.Unknown or HttpRequestError.ResponseEnded)
             {
-                // Many close a connection that was kept without saying so: that is no word about the event.
+                // Servers often close idle keep-alive connections. That is not a rejection, so retry once.
             }
         }
     }
@@ -120,8 +120,8 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
         UseCookies = false,
         AllowAutoRedirect = false,
         ActivityHeadersPropagator = null,
-        MaxResponseHeadersLength = MostOfAnswer / 1024,
-        MaxResponseDrainSize = MostOfAnswer,
+        MaxResponseHeadersLength = MaxResponseBytes / 1024,
+        MaxResponseDrainSize = MaxResponseBytes,
         PooledConnectionIdleTimeout = TimeSpan.FromSeconds(30),
         ConnectCallback = async (context, ct) => new NetworkStream(
             await ConnectAsync(find(context.DnsEndPoint.Host), context.DnsEndPoint.Port, ct), ownsSocket: true),
@@ -145,7 +145,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
         }
     }
 
-    /// <exception cref="IOException">the name leads nowhere else</exception>
+    /// <exception cref="IOException">the name resolves only to restricted addresses</exception>
     private static async Task<IPAddress[]> OutsideAsync(string name, Func<IEnumerable<IPAddress>> managers)
     {
         var found = await Dns.GetHostAddressesAsync(name);

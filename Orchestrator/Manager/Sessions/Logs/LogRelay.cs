@@ -7,7 +7,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Manager.Sessions.Logs;
 
 /// <summary>Lets a follower read logs through the leader's <see cref="LogBroker"/>.</summary>
-/// <param name="identity">a manager's</param>
+/// <param name="identity">a manager's identity</param>
 /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
 public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<string> leaderAddress)
 {
@@ -37,21 +37,21 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
     }
 }
 
-/// <summary>One reading of logs at another manager, over a connection of its own.</summary>
+/// <summary>One log request to the leader, over a dedicated connection.</summary>
 /// <param name="leader"><c>ip:port</c></param>
 internal sealed class LogRelayCall(string leader, ClusterConnector connector, TimeProvider time) : IDisposable
 {
-    /// <summary>For the connection and the headers of the answer; lines may come at any time after that.</summary>
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>Covers connecting and the response headers. Lines may arrive at any time after that.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     private readonly HttpClient _client = connector.CreateStreamingClient(leader, Defaults.HeartbeatPeriod);
     private HttpResponseMessage? _response;
     private Stream? _lines;
 
-    /// <summary>Why the log is not whole; empty when it is, or has not ended yet.</summary>
+    /// <summary>Why the log is incomplete; empty if it is complete or has not ended yet.</summary>
     public string Missing { get; private set; } = "";
 
-    /// <summary>Asks for the logs. A failure is in <see cref="Missing"/>.</summary>
+    /// <summary>Requests the logs. A failure is reported in <see cref="Missing"/>.</summary>
     public async Task OpenAsync(ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct)
     {
         var request = new TaskLogsRequest
@@ -59,7 +59,7 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
             Nodes = [.. tasks.Select(node => new NodeTasks { NodeId = node.Key, Tasks = [.. node] })],
             Options = options,
         };
-        using var limit = new CancellationTokenSource(AnswerTimeout, time);
+        using var limit = new CancellationTokenSource(ResponseTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
@@ -67,7 +67,7 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            Missing = $"no logs: the manager at {leader} did not respond within {AnswerTimeout.TotalSeconds:0} s";
+            Missing = $"no logs: the manager at {leader} did not respond within {ResponseTimeout.TotalSeconds:0} s";
         }
         catch (Exception e) when (!ct.IsCancellationRequested && e is HttpRequestException or IOException)
         {

@@ -2,14 +2,14 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>What a task's node is told of the networks that it joins. Pure.</summary>
+/// <summary>Builds the network attachments of a task's assignment. Pure.</summary>
 internal static class AssignedNetworks
 {
-    /// <returns>in the order of the template; before them the one that leads outside: the first that may</returns>
+    /// <returns>in template order, with internal networks last: the first network provides external access</returns>
     public static ImmutableArray<AssignedNetwork> Of(ServiceTask task, ServiceSpec spec, StateSnapshot state)
     {
         var named = spec.Template.Networks.Where(joined => !NodeNetworks.Has(joined.Network)).ToArray();
-        // It names none, and publishes ports or has a domain: the ingress network.
+        // The ingress network, for a service that has no networks but publishes ports or has a domain.
         var others = task.Addresses
             .Where(address => named.All(joined => joined.Network != address.Network.Value))
             .Select(address => new NetworkAttachment { Network = address.Network.Value });
@@ -23,8 +23,8 @@ internal static class AssignedNetworks
     }
 
     /// <summary>
-    /// Where nobody asked for IPv6, only clients of published ports use it: an engine takes long to give a container
-    /// such an address.
+    /// Unless the user enabled IPv6, only tasks with published ports get an IPv6 address, because the engine is slow to
+    /// assign one.
     /// </summary>
     private static AssignedNetwork? Of(
         ServiceTask task, NetworkAttachment joined, bool publishes, StateSnapshot state)

@@ -4,14 +4,14 @@ namespace Orchestrator.Manager.Sessions.Networks;
 internal static class GatewayShare
 {
     /// <inheritdoc cref="NetworkDiff.Between"/>
-    public static NetworkSet For(NodeId node, ToldRoutes told, ToldRoutes now)
+    public static NetworkSet For(NodeId node, RouteView told, RouteView now)
     {
         var set = NetworkDiff.Between(told, now);
         var wasExcluded = told.Routes.Gateway.Excluded.Contains(node);
         var isExcluded = now.Routes.Gateway.Excluded.Contains(node);
         if (wasExcluded != isExcluded)
         {
-            var all = NetworkDiff.Between(ToldRoutes.Nothing, now);
+            var all = NetworkDiff.Between(RouteView.Nothing, now);
             set = set with { Services = all.Services, Certificates = all.Certificates, GoneCertificates = [] };
         }
         if (!isExcluded)

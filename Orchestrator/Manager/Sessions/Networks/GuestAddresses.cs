@@ -6,15 +6,15 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Addresses of containers that are no tasks, on attachable networks.</summary>
+/// <summary>Allocates addresses on attachable networks to standalone containers.</summary>
 internal sealed partial class GuestAddresses(DispatchingContext context, ILogger logger)
 {
     private const int MaxAttempts = 20;
     private const int MaxEndpointLength = 128;
     private const int MaxNames = 256;
 
-    /// <summary>Gives the container an address; the one that it has when it asks again, or sends its names.</summary>
-    /// <exception cref="RefusedException">with what the engine's user should know</exception>
+    /// <summary>Allocates an address. A repeated request returns the same one, and may update the names.</summary>
+    /// <exception cref="RefusedException">with a message for the engine's user</exception>
     public async Task<AssignedNetwork> AttachAsync(NodeId node, AttachRequest request, CancellationToken ct)
     {
         var endpoint = request.Endpoint;
@@ -56,7 +56,7 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
         throw Busy();
     }
 
-    /// <summary>The container has left; does nothing when it has no address.</summary>
+    /// <summary>Releases the container's address, if it has one.</summary>
     public async Task DetachAsync(NodeId node, string endpoint, CancellationToken ct)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -69,7 +69,7 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
         throw Busy();
     }
 
-    /// <summary>Takes back what containers of nodes have that were removed, or are lost for long.</summary>
+    /// <summary>Releases the addresses of containers on nodes that were removed or have long been down.</summary>
     public async Task ForgetLostAsync(CancellationToken ct)
     {
         var lost = Lost(context.Store.Current, context.Now);
@@ -82,7 +82,7 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
         }
         catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
         {
-            LogNotForgotten(logger, e.Message); // the next look tries again
+            LogNotForgotten(logger, e.Message); // retried by the next liveness check
         }
     }
 

@@ -2,38 +2,38 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>What a node's agent has been told of the networks.</summary>
-/// <param name="Carried">the networks that it was told of</param>
-internal sealed record ToldRoutes(Routes Routes, ImmutableArray<NetworkId> Carried)
+/// <summary>The routes as sent to a node's agent.</summary>
+/// <param name="Carried">the networks that were sent to the agent</param>
+internal sealed record RouteView(Routes Routes, ImmutableArray<NetworkId> Carried)
 {
-    public static ToldRoutes Nothing { get; } = new(Routes.None, []);
+    public static RouteView Nothing { get; } = new(Routes.None, []);
 }
 
-/// <summary>Compares what an agent was told with what there is to tell. Pure.</summary>
+/// <summary>Compares the routes last sent to an agent with the current ones. Pure.</summary>
 internal static class NetworkDiff
 {
-    /// <returns>what is to be told, without the numbers of the session</returns>
-    public static NetworkSet Between(ToldRoutes told, ToldRoutes now)
+    /// <returns>the changes to send, without the session's sequence numbers</returns>
+    public static NetworkSet Between(RouteView sent, RouteView now)
     {
         var (services, tasks) = (new Rows<RoutedService>(), new Rows<RoutedTask>());
-        foreach (var service in ChangedServices(told, now))
+        foreach (var service in ChangedServices(sent, now))
         {
-            var before = service.Before?.IsToldWith(told.Carried) == true ? service.Before : ServiceRoutes.None;
-            var after = service.After?.IsToldWith(now.Carried) == true ? service.After : ServiceRoutes.None;
+            var before = service.Before?.IsVisibleTo(sent.Carried) == true ? service.Before : ServiceRoutes.None;
+            var after = service.After?.IsVisibleTo(now.Carried) == true ? service.After : ServiceRoutes.None;
             services.Add(new(service.Key, before.Service, after.Service));
             tasks.AddRange(MapDifference.Between(before.Tasks, after.Tasks));
         }
-        foreach (var container in Changed(told, now, static routes => routes.Containers))
-            tasks.Add(new(container.Key, Seen(container.Before, told), Seen(container.After, now)));
+        foreach (var container in Changed(sent, now, static routes => routes.Containers))
+            tasks.Add(new(container.Key, Seen(container.Before, sent), Seen(container.After, now)));
         var names = new Rows<RoutedName>();
-        foreach (var name in Changed(told, now, static routes => routes.Names))
-            names.Add(new(name.Key, Seen(name.Before, told), Seen(name.After, now)));
+        foreach (var name in Changed(sent, now, static routes => routes.Names))
+            names.Add(new(name.Key, Seen(name.Before, sent), Seen(name.After, now)));
         var networks = new Rows<RoutedNetwork>();
-        foreach (var network in told.Carried.Union(now.Carried))
-            networks.Add(new(network.Value, RowOf(told, network), RowOf(now, network)));
+        foreach (var network in sent.Carried.Union(now.Carried))
+            networks.Add(new(network.Value, RowOf(sent, network), RowOf(now, network)));
         var nodes = new Rows<RoutedNode>();
-        nodes.AddRange(MapDifference.Between(told.Routes.Nodes, now.Routes.Nodes));
-        var (old, gateway) = (told.Routes.Gateway, now.Routes.Gateway);
+        nodes.AddRange(MapDifference.Between(sent.Routes.Nodes, now.Routes.Nodes));
+        var (old, gateway) = (sent.Routes.Gateway, now.Routes.Gateway);
         var certificates = new Rows<ServedCertificate>();
         certificates.AddRange(MapDifference.Between(old.Certificates, gateway.Certificates));
         return new NetworkSet
@@ -43,7 +43,7 @@ internal static class NetworkDiff
             Networks = networks.Put,
             Services = services.Put,
             Tasks = tasks.Put,
-            // A number that was free may have been taken at once.
+            // A released node number may have been reused at once.
             GoneNodes = [.. nodes.Gone.Select(node => node.Number).Except(nodes.Put.Select(node => node.Number))],
             GoneNetworks = [.. networks.Gone.Select(network => network.Id)],
             GoneServices = [.. services.Gone.Select(service => service.Id)],
@@ -65,36 +65,36 @@ internal static class NetworkDiff
         GoneCertificates = [],
     };
 
-    /// <summary>And those on networks that the node has joined or left.</summary>
-    private static IEnumerable<MapChange<ServiceRoutes>> ChangedServices(ToldRoutes told, ToldRoutes now)
+    /// <summary>Includes the services on networks that the node has joined or left.</summary>
+    private static IEnumerable<MapChange<ServiceRoutes>> ChangedServices(RouteView sent, RouteView now)
     {
-        var changed = MapDifference.Between(told.Routes.Services, now.Routes.Services);
-        var others = told.Carried.Except(now.Carried).SelectMany(told.Routes.ServicesOn)
-            .Concat(now.Carried.Except(told.Carried).SelectMany(now.Routes.ServicesOn))
+        var changed = MapDifference.Between(sent.Routes.Services, now.Routes.Services);
+        var others = sent.Carried.Except(now.Carried).SelectMany(sent.Routes.ServicesOn)
+            .Concat(now.Carried.Except(sent.Carried).SelectMany(now.Routes.ServicesOn))
             .Select(id => new MapChange<ServiceRoutes>(
-                id, told.Routes.Services.GetValueOrDefault(id), now.Routes.Services.GetValueOrDefault(id)));
+                id, sent.Routes.Services.GetValueOrDefault(id), now.Routes.Services.GetValueOrDefault(id)));
         return changed.Concat(others).DistinctBy(service => service.Key, StringComparer.Ordinal);
     }
 
-    /// <summary>With the same networks only what has changed counts; else all may.</summary>
+    /// <summary>Returns the changed rows, or all rows if the node's networks have changed.</summary>
     private static IEnumerable<MapChange<T>> Changed<T>(
-        ToldRoutes told, ToldRoutes now, Func<Routes, SortedMap<T>> rows)
+        RouteView sent, RouteView now, Func<Routes, SortedMap<T>> rows)
         where T : class
     {
-        var (before, after) = (rows(told.Routes), rows(now.Routes));
-        return told.Carried.AsSpan().SequenceEqual(now.Carried.AsSpan())
+        var (before, after) = (rows(sent.Routes), rows(now.Routes));
+        return sent.Carried.AsSpan().SequenceEqual(now.Carried.AsSpan())
             ? MapDifference.Between(before, after)
             : before.Keys.Union(after.Keys, StringComparer.Ordinal).Select(
                 key => new MapChange<T>(key, before.GetValueOrDefault(key), after.GetValueOrDefault(key)));
     }
 
-    private static RoutedTask? Seen(RoutedTask? container, ToldRoutes view) =>
+    private static RoutedTask? Seen(RoutedTask? container, RouteView view) =>
         container?.Addresses.Any(address => view.Carried.Contains(address.Network)) == true ? container : null;
 
-    private static RoutedName? Seen(RoutedName? name, ToldRoutes view) =>
+    private static RoutedName? Seen(RoutedName? name, RouteView view) =>
         name is not null && view.Carried.Contains(name.Spec.Network) ? name : null;
 
-    private static RoutedNetwork? RowOf(ToldRoutes view, NetworkId network) =>
+    private static RoutedNetwork? RowOf(RouteView view, NetworkId network) =>
         view.Carried.Contains(network) ? view.Routes.Networks.GetValueOrDefault(network.Value) : null;
 
     private sealed class Rows<T> where T : class

@@ -7,7 +7,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Of which objects nodes may have to be told something else than before. Pure.</summary>
+/// <summary>Finds the objects whose routes may differ between two states. Pure.</summary>
 internal sealed class RouteChanges
 {
     private readonly StateSnapshot _before;
@@ -40,11 +40,11 @@ internal sealed class RouteChanges
         var (old, names) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
         Names = ReferenceEquals(old, names) ? [] : [.. MapDifference.Between(old, names).Select(name => name.Key)];
         foreach (var network in MapDifference.Between(before.Networks, after.Networks))
-            Look(network);
+            Inspect(network);
         foreach (var node in MapDifference.Between(before.Nodes, after.Nodes))
-            Look(node);
+            Inspect(node);
         foreach (var task in MapDifference.Between(before.Tasks, after.Tasks))
-            Look(task.Before, task.After);
+            Inspect(task.Before, task.After);
     }
 
     public IReadOnlyCollection<string> Nodes => _nodes;
@@ -63,22 +63,22 @@ internal sealed class RouteChanges
 
     public void AddServices(IEnumerable<string> ids) => _services.UnionWith(ids);
 
-    /// <summary>Others can send to what it has.</summary>
+    /// <summary>Whether other nodes can route to the node's tasks and containers.</summary>
     public static bool IsReached(Node? node) => node is { Number: not 0, IsDown: false };
 
     /// <summary>Also true for a node that is down: its kernel forwards packets while its daemon is stalled.</summary>
     public static bool MayCarryTraffic(Node? node) =>
         node is { Number: not 0, Status: { IsDataPathDown: false, HasLeft: false } };
 
-    private void Look(MapChange<SwarmNetwork> network)
+    private void Inspect(MapChange<SwarmNetwork> network)
     {
         _networks.Add(network.Key);
-        // Services that name no network are on it.
+        // Services without networks use the ingress network.
         if ((network.After ?? network.Before)!.Spec.Ingress)
             _services.UnionWith(_after.Services.Keys);
     }
 
-    private void Look(MapChange<Node> node)
+    private void Inspect(MapChange<Node> node)
     {
         _nodes.Add(node.Key);
         if (IsReached(node.Before) == IsReached(node.After) && node.Before?.Number == node.After?.Number
@@ -92,7 +92,7 @@ internal sealed class RouteChanges
             _containers.Add(container.Key);
     }
 
-    private void Look(ServiceTask? before, ServiceTask? after)
+    private void Inspect(ServiceTask? before, ServiceTask? after)
     {
         if (before is not null && after is not null
             && before.NodeId == after.NodeId

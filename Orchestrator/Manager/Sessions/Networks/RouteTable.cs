@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>One state of the cluster, with all that nodes are told of its networks. Pure.</summary>
+/// <summary>A state snapshot, with the network data derived from it for the nodes. Pure.</summary>
 internal sealed record RouteTable
 {
     private static readonly RouteTable Empty = new();
@@ -17,21 +17,21 @@ internal sealed record RouteTable
 
     public Routes Routes { get; private init; } = Routes.None;
 
-    /// <summary>Another number for each change of <see cref="Routes"/>.</summary>
+    /// <summary>Incremented whenever <see cref="Routes"/> changes.</summary>
     public ulong Version { get; private init; }
 
     /// <summary>By service id.</summary>
     public SortedMap<DomainHandover> Handovers { get; private init; } = SortedMap<DomainHandover>.Empty;
 
-    /// <summary>By the node: the networks of the tasks that it has.</summary>
+    /// <summary>The networks of each node's tasks, by node ID.</summary>
     private SortedMap<ImmutableArray<NetworkId>> Joined { get; init; } = SortedMap<ImmutableArray<NetworkId>>.Empty;
 
-    /// <summary>Containers may join them on every node.</summary>
+    /// <summary>Sent to every node, because standalone containers may join these networks anywhere.</summary>
     private ImmutableArray<NetworkId> Attachable { get; init; } = [];
 
     public static RouteTable Of(StateSnapshot state) => Empty.After(state);
 
-    /// <summary>The networks that a node is told of.</summary>
+    /// <summary>The networks that are sent to a node.</summary>
     public ImmutableArray<NetworkId> CarriedBy(NodeId node)
     {
         var joined = Joined.GetValueOrDefault(node.Value, []);
@@ -43,7 +43,7 @@ internal sealed record RouteTable
         && State.Service(service) is null
         && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { Serves: true };
 
-    /// <summary>The table of a later state; it costs what has changed.</summary>
+    /// <summary>Builds the table for a later state. The cost is proportional to the changes.</summary>
     /// <param name="now">null keeps no row for a handover</param>
     public RouteTable After(StateSnapshot state, DateTimeOffset? now = null)
     {

@@ -3,34 +3,34 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// All that there is to tell nodes of the networks, in rows that their sessions share. What was made from earlier ones
-/// has the same object for a row that says the same: whoever compares them looks at what has changed only.
+/// The network data for the nodes, in rows that all sessions share. An unchanged row keeps its object in the next
+/// version, so a comparison visits only the changed rows.
 /// </summary>
 internal sealed record Routes
 {
     public static Routes None { get; } = new();
 
-    /// <summary>Of the traffic between nodes.</summary>
+    /// <summary>The port for overlay traffic between nodes.</summary>
     public int DataPort { get; init; } = Defaults.DataPort;
 
-    /// <summary>By id, as what follows.</summary>
+    /// <summary>Keyed by ID, like the other maps.</summary>
     public SortedMap<RoutedNode> Nodes { get; init; } = SortedMap<RoutedNode>.Empty;
 
     public SortedMap<RoutedNetwork> Networks { get; init; } = SortedMap<RoutedNetwork>.Empty;
 
     public SortedMap<ServiceRoutes> Services { get; init; } = SortedMap<ServiceRoutes>.Empty;
 
-    /// <summary>Ids of services by <c>NETWORK/SERVICE</c>: it follows from <see cref="Services"/>.</summary>
+    /// <summary>An index of <see cref="Services"/>: service IDs by <c>NETWORK/SERVICE</c>.</summary>
     public SortedMap<string> ServicesByNetwork { get; init; } = SortedMap<string>.Empty;
 
-    /// <summary>Containers that are no tasks.</summary>
+    /// <summary>Standalone containers.</summary>
     public SortedMap<RoutedTask> Containers { get; init; } = SortedMap<RoutedTask>.Empty;
 
     public SortedMap<RoutedName> Names { get; init; } = SortedMap<RoutedName>.Empty;
 
     public GatewayRoutes Gateway { get; init; } = GatewayRoutes.None;
 
-    /// <summary>Services that every node with tasks on the network is told of.</summary>
+    /// <summary>The services that are sent to every node with tasks on the network.</summary>
     public IEnumerable<string> ServicesOn(NetworkId network) =>
         ServicesByNetwork.StartingWith($"{network.Value}/").Select(pair => pair.Value);
 

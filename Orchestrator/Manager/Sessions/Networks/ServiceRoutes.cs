@@ -12,18 +12,18 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>A service with its tasks, as nodes are told of them. Pure.</summary>
+/// <summary>A service and its tasks, as sent to the nodes. Pure.</summary>
 internal sealed record ServiceRoutes
 {
     public static ServiceRoutes None { get; } = new();
 
-    /// <summary>null: the service is gone, and the last of its tasks are ending.</summary>
+    /// <summary>Null if the service was removed and its last tasks are stopping.</summary>
     public RoutedService? Service { get; private init; }
 
     /// <summary>Tasks that have addresses and are on their nodes, by id.</summary>
     public SortedMap<RoutedTask> Tasks { get; private init; } = SortedMap<RoutedTask>.Empty;
 
-    /// <summary>Who is on one of them is told.</summary>
+    /// <summary>The service is sent to the nodes that are on any of these networks.</summary>
     public ImmutableArray<NetworkId> Networks { get; private init; } = [];
 
     public ImmutableArray<ServedCertificate> Certificates { get; private init; } = [];
@@ -34,25 +34,25 @@ internal sealed record ServiceRoutes
     /// <summary>Every node forwards the traffic for its published ports and domains.</summary>
     private bool IsPublished { get; init; }
 
-    /// <param name="before">of an earlier state; rows that say the same stay the same objects</param>
-    /// <returns>null when there is nothing to tell</returns>
+    /// <param name="before">the routes of an earlier state; unchanged rows keep their objects</param>
+    /// <returns>null if there is nothing to send</returns>
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)
     {
         var stored = state.Service(id);
         var service = stored is null ? null : ServedSpecs.Of(state, stored);
-        var told = (stored ?? RemovalOrder.StillServing(state, id)) is { } routed
+        var sent = (stored ?? RemovalOrder.StillServing(state, id)) is { } routed
             ? RowOf(state, routed, service ?? routed)
             : null;
-        if (told is null && state.TasksOf(id).IsEmpty)
+        if (sent is null && state.TasksOf(id).IsEmpty)
             return null;
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
-        var hasDomain = told?.Http is { Routes.IsEmpty: false };
+        var hasDomain = sent?.Http is { Routes.IsEmpty: false };
         var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
-            || WorkloadPorts.MayHaveClients(state, service) || told?.Http is { IsAuthServer: true };
+            || WorkloadPorts.MayHaveClients(state, service) || sent?.Http is { IsAuthServer: true };
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
-        if (told is not null && service is not null && isLastResort)
-            told = WithoutServingTask(state, service, told);
+        if (sent is not null && service is not null && isLastResort)
+            sent = WithoutServingTask(state, service, sent);
         foreach (var task in state.TasksOf(id).Values)
         {
             if (RowOf(state, task, service, isLastResort) is not { } row)
@@ -62,17 +62,17 @@ internal sealed record ServiceRoutes
             isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
                 || (service is null && GatewayOptions.Domains.IsSet(state.SpecOf(task)));
         }
-        networks.UnionWith(told?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
-        if (told is null && tasks.Count == 0)
+        networks.UnionWith(sent?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
+        if (sent is null && tasks.Count == 0)
             return null;
         var next = new ServiceRoutes
         {
-            Service = before?.Service is { } known && told is not null && Canonical.Same(known, told) ? known : told,
+            Service = before?.Service is { } known && sent is not null && Canonical.Same(known, sent) ? known : sent,
             Tasks = Merge(before?.Tasks ?? SortedMap<RoutedTask>.Empty, tasks),
             Networks = [.. networks.Select(network => new NetworkId(network))],
             IsPublished = isPublished,
             Certificates = hasDomain ? ServedCertificates.Of(state, service!) : [],
-            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, told?.Http),
+            Inputs = service is null ? [] : GatewayRoutes.InputsOf(service, sent?.Http),
         };
         return before is not null && next.IsSameAs(before) ? before : next;
     }
@@ -88,13 +88,13 @@ internal sealed record ServiceRoutes
             var hold = ActivationOptions.HoldOf(state.Service(id)!.Spec, isInterrupted: true);
             next = next with { Service = row with { Http = http with { Hold = hold } } };
         }
-        if (before.Service is { } known && next.Service is { } told && Canonical.Same(known, told))
+        if (before.Service is { } known && next.Service is { } sent && Canonical.Same(known, sent))
             next = next with { Service = known };
         return next.IsSameAs(before) ? before : next;
     }
 
-    /// <param name="carried">the networks that a node is told of</param>
-    public bool IsToldWith(ImmutableArray<NetworkId> carried) => IsPublished || Networks.Any(carried.Contains);
+    /// <param name="carried">the networks that are sent to the node</param>
+    public bool IsVisibleTo(ImmutableArray<NetworkId> carried) => IsPublished || Networks.Any(carried.Contains);
 
     /// <summary>The domains keep their access rules, certificates and target ports.</summary>
     private ServiceRoutes WithDomainsOf(ServiceRoutes before, StateSnapshot state)
@@ -146,7 +146,7 @@ internal sealed record ServiceRoutes
         service is not null && state.Revision(service.Id, service.Revision - 1) is { } previous
         && GatewayOptions.Domains.IsSet(previous.Spec);
 
-    /// <summary>Its node has it, and others can reach it there.</summary>
+    /// <summary>Returns a row only if the task is on its node and is reachable there.</summary>
     /// <param name="isLastResort">no task serves on a node that is up, so those on nodes that are down are used</param>
     private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool isLastResort) =>
         !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
@@ -187,7 +187,7 @@ internal sealed record ServiceRoutes
         task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
         && PlannedOutages.Interrupts(state, service);
 
-    /// <summary>It keeps its routes, for its own connections. No name that a client knows leads to it.</summary>
+    /// <summary>The task keeps its routes for outgoing connections. No name that clients know resolves to it.</summary>
     private static RoutedTask Isolated(RoutedTask row) => row with
     {
         Name = $"isolated-{row.Id}", Aliases = [], Serves = false, IsWanted = false, IsTakingOver = false,
@@ -218,9 +218,9 @@ internal sealed record ServiceRoutes
         ];
     }
 
-    /// <summary>What is published anew with another target leads to the former one at tasks of before.</summary>
-    /// <param name="own">as the task was made</param>
-    /// <param name="now">as the service publishes them now</param>
+    /// <summary>When a published port gets a new target, older tasks still receive it on their old target.</summary>
+    /// <param name="own">the ports that the task was created with</param>
+    /// <param name="now">the ports that the service publishes now</param>
     private static ImmutableArray<PortConfig> OtherPorts(
         ImmutableArray<PortConfig> own, ImmutableArray<PortConfig> now)
     {
@@ -234,7 +234,7 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>New connections may go to it.</summary>
+    /// <summary>Whether the task may receive new connections.</summary>
     public static bool Serves(ServiceTask task) => task.Status.Serves && task.Desired <= TaskState.Complete
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
@@ -293,7 +293,7 @@ internal sealed record ServiceRoutes
     {
         var merged = before.ToBuilder();
         foreach (var task in tasks)
-            if (!before.TryGetValue(task.Id.Value, out var known) || !SaysSame(known, task))
+            if (!before.TryGetValue(task.Id.Value, out var known) || !AreEqual(known, task))
                 merged[task.Id.Value] = task;
         if (merged.Count > tasks.Count)
             foreach (var gone in before.Keys.Except(tasks.Select(task => task.Id.Value), StringComparer.Ordinal))
@@ -301,7 +301,7 @@ internal sealed record ServiceRoutes
         return merged.ToImmutable();
     }
 
-    private static bool SaysSame(RoutedTask one, RoutedTask other) =>
+    private static bool AreEqual(RoutedTask one, RoutedTask other) =>
         one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
         && one.IsTakingOver == other.IsTakingOver
         && one.HttpPort == other.HttpPort && one.Revision == other.Revision && one.IsSuspended == other.IsSuspended

@@ -1,28 +1,28 @@
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>What one session has said of the networks, and what of that is in force on its node.</summary>
+/// <summary>Tracks the network updates that one session has sent, and which of them the node has applied.</summary>
 internal sealed class SessionNetworks
 {
     private readonly Lock _gate = new();
 
-    /// <summary>Sets without a receipt, each with the version of the table that it was made of.</summary>
+    /// <summary>Unacknowledged sets, each with the version of the table that it was built from.</summary>
     private readonly Queue<SentRoutes> _sent = new();
-    private ToldRoutes _view = ToldRoutes.Nothing;
+    private RouteView _view = RouteView.Nothing;
     private ulong _number;
     private ulong _version;
-    private ulong _inForce;
+    private ulong _applied;
 
-    /// <summary>The <see cref="RouteTable.Version"/> that the node goes by, as far as it concerns it.</summary>
+    /// <summary>The <see cref="RouteTable.Version"/> up to which the node has applied all relevant changes.</summary>
     public ulong InForce
     {
         get
         {
             lock (_gate)
-                return _inForce;
+                return _applied;
         }
     }
 
-    /// <summary>There are later tables than the one that was compared last.</summary>
+    /// <summary>Whether the table is newer than the one that was compared last.</summary>
     public bool IsBehind(RouteTable table)
     {
         lock (_gate)
@@ -31,23 +31,23 @@ internal sealed class SessionNetworks
 
     /// <param name="self">the session's node</param>
     /// <param name="hasGateway">its agent reports <see cref="AgentAbilities.Gateway"/></param>
-    /// <returns>the next set to send; null when there is nothing to say</returns>
+    /// <returns>the next set to send; null if there is nothing to send</returns>
     public NetworkSet? Next(RouteTable table, Node self, bool hasGateway = true)
     {
         lock (_gate)
         {
-            var next = new ToldRoutes(table.Routes, table.CarriedBy(self.Id));
+            var next = new RouteView(table.Routes, table.CarriedBy(self.Id));
             var isFirst = _number == 0;
             var set = GatewayShare.For(self.Id, _view, next);
             if (!hasGateway)
                 set = NetworkDiff.WithoutGateway(set);
-            var says = isFirst || !set.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
+            var mustSend = isFirst || !set.IsEmpty || _view.Routes.DataPort != next.Routes.DataPort;
             (_view, _version) = (next, table.Version);
-            if (says)
+            if (mustSend)
                 _sent.Enqueue(new SentRoutes(++_number, table.Version));
             else if (_sent.Count == 0)
-                _inForce = table.Version;
-            return says
+                _applied = table.Version;
+            return mustSend
                 ? set with
                 {
                     Complete = isFirst, AppliesTo = _number - 1, ResultsIn = _number, Self = self.Number,
@@ -61,10 +61,10 @@ internal sealed class SessionNetworks
         lock (_gate)
         {
             while (_sent.TryPeek(out var oldest) && oldest.Number <= number)
-                _inForce = _sent.Dequeue().Version;
-            // What was compared since then had nothing to say to this node.
+                _applied = _sent.Dequeue().Version;
+            // The tables compared since then had no changes for this node.
             if (_sent.Count == 0)
-                _inForce = _version;
+                _applied = _version;
         }
     }
 

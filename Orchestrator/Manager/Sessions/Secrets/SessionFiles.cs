@@ -5,22 +5,22 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 namespace Orchestrator.Manager.Sessions.Secrets;
 
 /// <summary>
-/// The secrets and configs that a session's agent has: those of its node's tasks, and no others. What is in one never
-/// changes, so its id says all.
+/// Tracks the secrets and configs that a session's agent holds: only those of its node's tasks. Their content is
+/// immutable, so comparing IDs is enough.
 /// </summary>
 /// <param name="known">those that the agent has from an earlier session</param>
 internal sealed class SessionFiles(IEnumerable<FileId> known)
 {
-    /// <summary>Of up to a megabyte each, in a frame of less than 64.</summary>
-    private const int MostInFrame = 32;
+    /// <summary>A file has up to 1 MB, and a frame must stay below 64 MB.</summary>
+    private const int MaxPerFrame = 32;
 
     private ImmutableHashSet<FileId> _known = [.. known];
 
-    /// <summary>As compared last; null: not yet.</summary>
+    /// <summary>The tasks at the last comparison; null before the first.</summary>
     private TaskMap? _tasks;
 
-    /// <summary>What the agent is to be sent before it is told of its tasks as they are in the state.</summary>
-    /// <param name="knowsDrivers">an agent that does not would take a secret with a driver for an empty one</param>
+    /// <summary>The file changes to send before the assignments of this state.</summary>
+    /// <param name="knowsDrivers">without driver support, an agent would treat such a secret as empty</param>
     public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool knowsDrivers = false)
     {
         var tasks = state.TasksOn(node);
@@ -38,7 +38,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
             .. removed.IsEmpty
                 ? Array.Empty<TaskFileSet>()
                 : [new() { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] }],
-            .. missing.Chunk(MostInFrame).Select(some => new TaskFileSet { Put = [.. some.Select(ContentOf)] }),
+            .. missing.Chunk(MaxPerFrame).Select(some => new TaskFileSet { Put = [.. some.Select(ContentOf)] }),
         ];
     }
 

@@ -24,7 +24,7 @@ internal static class ClusterResolver
         var bytes = message.Span;
         if (bytes.Length < DnsQuery.HeaderBytes || DnsQuery.IsReply(bytes))
             return default;
-        if (!DnsQuery.IsUsual(bytes))
+        if (!DnsQuery.IsStandardQuery(bytes))
             return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.NotDone), null);
         if (DnsQuery.Parse(message) is not { } query)
             return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.Malformed), null);

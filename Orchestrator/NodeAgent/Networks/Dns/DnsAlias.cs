@@ -26,7 +26,7 @@ internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain,
         if (reason is not (0 or DnsReply.Unknown))
             return DnsReply.Fail(Query.Message.Span, Query, reason);
         var reply = DnsReply.Answer(Query, Chain.Concat(Addresses(upstream)), Room);
-        reply[2] |= (byte)(upstream[2] & DnsReply.CutBit);
+        reply[2] |= (byte)(upstream[2] & DnsReply.TruncatedBit);
         reply[3] |= (byte)reason;
         return reply;
     }

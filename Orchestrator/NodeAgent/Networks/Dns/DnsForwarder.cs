@@ -9,20 +9,20 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>Sends queries to upstream servers.</summary>
-/// <param name="servers">the host's own</param>
+/// <param name="servers">the host's name servers</param>
 internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> servers, Chance chance, TimeProvider time)
 {
-    private const int LongestReply = 4096;
-    private const int MostAttempts = 3;
+    private const int MaxReplyBytes = 4096;
+    private const int MaxAttempts = 3;
 
     /// <summary>The time that each server has to respond, as in Docker. C libraries wait five seconds.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
 
-    /// <summary>Then the next one is asked too; the answer of the one before still counts.</summary>
+    /// <summary>The delay before the next server is queried too. A late reply from an earlier one is valid.</summary>
     internal static readonly TimeSpan Turn = TimeSpan.FromSeconds(0.7);
 
     /// <summary>The engine tries three servers, for four seconds each.</summary>
-    private static readonly TimeSpan EnginePatience = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan EngineTimeout = TimeSpan.FromSeconds(12);
 
     /// <summary>After that the host's first server is first again: it may know names that the others do not.</summary>
     internal static readonly TimeSpan PreferenceLifetime = TimeSpan.FromSeconds(30);
@@ -30,18 +30,18 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <summary>Open queries that were sent from a client's namespace.</summary>
     private readonly ConcurrentDictionary<(int Id, string Name), bool> _sent = new();
 
-    /// <summary>Answered last: asked first, so that one that is down does not delay every query.</summary>
+    /// <summary>The server that last replied. Queried first, so that a dead server does not delay each query.</summary>
     private volatile Preference? _best;
 
     /// <summary>Queries the host's servers, from the host's network: they may be on its loopback.</summary>
-    /// <returns>the answer as it came, for the message as it was asked</returns>
+    /// <returns>the upstream reply, with the client's ID and question restored</returns>
     internal Task<byte[]> AskAsync(DnsQuery query, bool isStream, CancellationToken ct)
     {
         var best = _best is { } last && time.GetElapsedTime(last.Since) < PreferenceLifetime ? last.Server : null;
-        return AskInTurnAsync(
-            [.. servers.Current.OrderByDescending(server => server.Equals(best))], query, AskOneAsync, ct);
+        return QueryStaggeredAsync(
+            [.. servers.Current.OrderByDescending(server => server.Equals(best))], query, QueryOneAsync, ct);
 
-        async Task<byte[]?> AskOneAsync(IPEndPoint server, CancellationToken token)
+        async Task<byte[]?> QueryOneAsync(IPEndPoint server, CancellationToken token)
         {
             var reply = await ExchangeAsync(server, space: "", query, isStream, token);
             if (reply is not null && !server.Equals(best))
@@ -53,55 +53,55 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <param name="space">network namespace from which IPv4 servers are queried; empty: the host's</param>
     internal Task<byte[]> AskAsync(
         ImmutableArray<IPEndPoint> given, string space, DnsQuery query, bool isStream, CancellationToken ct) =>
-        AskInTurnAsync(given, query, (server, token) => ExchangeAsync(server, space, query, isStream, token), ct);
+        QueryStaggeredAsync(given, query, (server, token) => ExchangeAsync(server, space, query, isStream, token), ct);
 
     /// <summary>Queries the engine's resolver in a container's network namespace.</summary>
-    /// <returns>null when it does not answer</returns>
+    /// <returns>null if the resolver does not respond</returns>
     internal async Task<byte[]?> AskEngineAsync(string space, DnsQuery query, bool isStream, CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(EnginePatience, time);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        using var timer = new CancellationTokenSource(EngineTimeout, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var engine = new IPEndPoint(ResolverRedirect.Address, DnsServers.Port);
         return await ExchangeAsync(engine, space, query, isStream, end.Token);
     }
 
-    /// <summary>The query is one of this forwarder's own, which has come back.</summary>
+    /// <summary>Detects a forwarding loop: whether this forwarder sent the query itself.</summary>
     internal bool HasSent(DnsQuery query) => _sent.ContainsKey((DnsQuery.Number(query.Message.Span, 0), query.Name));
 
-    private async Task<byte[]> AskInTurnAsync(
+    private async Task<byte[]> QueryStaggeredAsync(
         ImmutableArray<IPEndPoint> candidates, DnsQuery query, Func<IPEndPoint, CancellationToken, Task<byte[]?>> ask,
         CancellationToken ct)
     {
-        var lastServerStart = Turn * (Math.Clamp(candidates.Length, 1, MostAttempts) - 1);
-        using var patience = new CancellationTokenSource(lastServerStart + Patience, time);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
-        var asked = new List<Task<byte[]?>>();
+        var lastServerStart = Turn * (Math.Clamp(candidates.Length, 1, MaxAttempts) - 1);
+        using var timer = new CancellationTokenSource(lastServerStart + Patience, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        var pending = new List<Task<byte[]?>>();
         byte[]? refusal = null;
 
-        // Each twice, since a datagram may be lost; no more than there are turns.
-        var order = candidates.Concat(candidates).Take(MostAttempts).ToArray();
+        // Each server is listed twice, because a datagram may be lost.
+        var order = candidates.Concat(candidates).Take(MaxAttempts).ToArray();
         foreach (var (place, server) in order.Index())
         {
-            asked.Add(ask(server, end.Token));
+            pending.Add(ask(server, end.Token));
 
-            // Nobody comes after the last one: all have the rest of the time.
+            // After the last attempt, all pending queries get the remaining time.
             var turn = Task.Delay(place + 1 < order.Length ? Turn : Patience, time, end.Token);
-            while (asked.Count > 0 && await Task.WhenAny([.. asked, turn]) is Task<byte[]?> one)
+            while (pending.Count > 0 && await Task.WhenAny([.. pending, turn]) is Task<byte[]?> one)
             {
-                asked.Remove(one);
+                pending.Remove(one);
                 refusal = await one ?? refusal;
                 if (refusal is null || Reason(refusal) is not (0 or DnsReply.Unknown))
                     continue;
                 await end.CancelAsync();
-                await Task.WhenAll(asked);
+                await Task.WhenAll(pending);
                 return refusal;
             }
         }
-        await Task.WhenAll(asked);
+        await Task.WhenAll(pending);
         return refusal ?? DnsReply.Fail(query.Message.Span, query, DnsReply.Failed);
     }
 
-    /// <returns>null when it does not answer</returns>
+    /// <returns>null if the server does not respond</returns>
     private async Task<byte[]?> ExchangeAsync(
         IPEndPoint server, string space, DnsQuery query, bool isStream, CancellationToken ct)
     {
@@ -125,7 +125,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             else
                 await socket.SendAsync(message, ct);
 
-            // Others may send as well; only the answer to this very question counts.
+            // Ignore stray packets that do not match this query.
             byte[]? reply;
             do
                 reply = isStream ? await DnsStream.ReadAsync(socket, ct) : await ReceiveAsync(socket, ct);
@@ -133,7 +133,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             if (reply is null)
                 return null;
 
-            // Who asked compares the name letter by letter, and some servers answer in small ones.
+            // Clients compare the name case-sensitively, and some servers reply in lower case.
             query.Message.Span[..2].CopyTo(reply);
             query.Question.CopyTo(reply.AsSpan(DnsQuery.HeaderBytes));
             return reply;
@@ -151,10 +151,10 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
 
     private static async Task<byte[]?> ReceiveAsync(Socket socket, CancellationToken ct)
     {
-        var buffer = new byte[LongestReply];
+        var buffer = new byte[MaxReplyBytes];
         var length = await socket.ReceiveAsync(buffer, ct);
         if (length == buffer.Length)
-            buffer[2] |= DnsReply.CutBit;
+            buffer[2] |= DnsReply.TruncatedBit;
         return buffer[..length];
     }
 

@@ -3,44 +3,44 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>What a program asks a name server, as RFC 1035 writes it.</summary>
+/// <summary>A parsed DNS query (RFC 1035).</summary>
 internal sealed record DnsQuery
 {
     internal const int HeaderBytes = 12;
 
-    /// <summary>Of an answer over UDP, for who does not say that it takes more.</summary>
-    private const int UsualRoom = 512;
+    /// <summary>The UDP reply size limit for clients without EDNS.</summary>
+    private const int MinUdpSize = 512;
 
-    /// <summary>What passes every network whole.</summary>
-    private const int MostRoom = 1232;
+    /// <summary>The largest UDP reply that avoids fragmentation.</summary>
+    private const int MaxUdpSize = 1232;
 
-    private const int LongestName = 255;
-    private const int LongestLabel = 63;
+    private const int MaxNameLength = 255;
+    private const int MaxLabelLength = 63;
     private const int OptionType = 41;
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
-    /// <summary>The message as it came.</summary>
+    /// <summary>The raw message.</summary>
     internal required ReadOnlyMemory<byte> Message { get; init; }
 
-    /// <summary>Where the question ends, which begins behind the header.</summary>
+    /// <summary>The end offset of the question section, which follows the header.</summary>
     internal required int End { get; init; }
 
-    /// <summary>In lower case and without the last dot; empty when no text says it, as with a dot in a label.</summary>
+    /// <summary>Lower case, without the final dot. Empty if not representable, as with a dot in a label.</summary>
     internal required string Name { get; init; }
 
     internal required int Type { get; init; }
 
     internal required bool IsInternet { get; init; }
 
-    /// <summary>It knows RFC 6891, so the answer says that too.</summary>
+    /// <summary>The query uses EDNS (RFC 6891), so the reply must too.</summary>
     internal required bool IsExtended { get; init; }
 
-    /// <summary>Bytes of an answer over UDP.</summary>
+    /// <summary>The maximum size of a UDP reply, in bytes.</summary>
     internal required int Room { get; init; }
 
     internal ReadOnlySpan<byte> Question => Message.Span[HeaderBytes..End];
 
-    /// <returns>null when it is not one question, well formed</returns>
+    /// <returns>null unless the message has exactly one well-formed question</returns>
     internal static DnsQuery? Parse(ReadOnlyMemory<byte> message)
     {
         var bytes = message.Span;
@@ -58,16 +58,16 @@ internal sealed record DnsQuery
             Type = Number(bytes, end),
             IsInternet = Number(bytes, end + 2) == 1,
             IsExtended = size is not null,
-            Room = Math.Clamp(size ?? UsualRoom, UsualRoom, MostRoom),
+            Room = Math.Clamp(size ?? MinUdpSize, MinUdpSize, MaxUdpSize),
         };
     }
 
     internal static bool IsReply(ReadOnlySpan<byte> header) => (header[2] & 0x80) != 0;
 
-    /// <summary>A plain question: no update, no notice of one.</summary>
-    internal static bool IsUsual(ReadOnlySpan<byte> header) => (header[2] & 0x78) == 0;
+    /// <summary>Whether the opcode is a standard query, as opposed to an update or a notify.</summary>
+    internal static bool IsStandardQuery(ReadOnlySpan<byte> header) => (header[2] & 0x78) == 0;
 
-    /// <returns>how much the sender takes over UDP; null when it does not say</returns>
+    /// <returns>the client's EDNS UDP payload size; null if it sends none</returns>
     private static int? ExtendedSize(ReadOnlySpan<byte> bytes, int at)
     {
         for (var left = Number(bytes, 6) + Number(bytes, 8) + Number(bytes, 10); left > 0; left--)
@@ -81,14 +81,14 @@ internal sealed record DnsQuery
         return null;
     }
 
-    /// <returns>where the name that begins there ends; null when it does not</returns>
+    /// <returns>the end offset of the name; null if the name is malformed</returns>
     private static int? NameEnd(ReadOnlySpan<byte> bytes, int start)
     {
-        for (var at = start; at < bytes.Length && at - start < LongestName; at += bytes[at] + 1)
+        for (var at = start; at < bytes.Length && at - start < MaxNameLength; at += bytes[at] + 1)
             if (bytes[at] == 0)
                 return at + 1;
-            else if (bytes[at] > LongestLabel)
-                return null; // a pointer: there is nothing before a question that it could lead to
+            else if (bytes[at] > MaxLabelLength)
+                return null; // a compression pointer, which has nothing to point to in a question
         return null;
     }
 

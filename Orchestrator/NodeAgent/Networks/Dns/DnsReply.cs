@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>What a name server answers, as RFC 1035 writes it.</summary>
+/// <summary>Builds DNS replies (RFC 1035).</summary>
 internal static class DnsReply
 {
     internal const int Malformed = 1;
@@ -13,11 +13,11 @@ internal static class DnsReply
     internal const int NotDone = 4;
     internal const int Refused = 5;
 
-    /// <summary>Of the header's fourth byte.</summary>
+    /// <summary>The RCODE mask for the header's fourth byte.</summary>
     internal const int ReasonBits = 0x0f;
 
-    /// <summary>Of the header's third byte: the client must repeat the query over TCP.</summary>
-    internal const byte CutBit = 0x02;
+    /// <summary>The TC bit in the header's third byte: the client must repeat the query over TCP.</summary>
+    internal const byte TruncatedBit = 0x02;
 
     internal const int AddressType = 1;
     internal const int AliasType = 5;
@@ -28,30 +28,30 @@ internal static class DnsReply
     private const int InternetClass = 1;
     private const int IsReply = 0x8000;
     private const int IsAuthority = 0x0400;
-    private const int IsCut = CutBit << 8;
-    private const int WantsMore = 0x0100;
-    private const int AsksOthers = 0x0080;
-    private const int LongestLabel = 63;
+    private const int IsTruncated = TruncatedBit << 8;
+    private const int RecursionDesired = 0x0100;
+    private const int RecursionAvailable = 0x0080;
+    private const int MaxLabelLength = 63;
 
-    /// <summary>The name of the question, which begins behind the header.</summary>
-    private const int SameName = 0xc000 | DnsQuery.HeaderBytes;
+    /// <summary>A compression pointer to the question's name, which follows the header.</summary>
+    private const int NamePointer = 0xc000 | DnsQuery.HeaderBytes;
 
-    /// <summary>Type OPT, room, nothing else.</summary>
+    /// <summary>An EDNS OPT record with only the UDP payload size.</summary>
     private static ReadOnlySpan<byte> Extension => [0, 0, 41, 0x04, 0xd0, 0, 0, 0, 0, 0, 0];
 
-    /// <summary>As many records as fit; one that is cut says so, and its reader asks again over TCP.</summary>
-    /// <param name="room">in bytes</param>
+    /// <summary>Includes as many records as fit. A truncated reply has the TC bit, for a retry over TCP.</summary>
+    /// <param name="room">the maximum reply size in bytes</param>
     internal static byte[] Answer(DnsQuery query, IEnumerable<DnsRecord> records, int room)
     {
         var extension = query.IsExtended ? Extension : [];
         var reply = new List<byte>(query.Message.Span[..query.End].ToArray());
-        var (count, flags) = (0, IsReply | IsAuthority | AsksOthers);
+        var (count, flags) = (0, IsReply | IsAuthority | RecursionAvailable);
         foreach (var record in records)
         {
-            var owner = record.Owner ?? [SameName >> 8, SameName & 0xff];
+            var owner = record.Owner ?? [NamePointer >> 8, NamePointer & 0xff];
             if (reply.Count + owner.Length + DnsRecord.HeadBytes + record.Data.Length + extension.Length > room)
             {
-                flags |= IsCut;
+                flags |= IsTruncated;
                 break;
             }
             reply.AddRange(owner);
@@ -64,11 +64,11 @@ internal static class DnsReply
         return Headed([.. reply], flags, count, query.IsExtended ? 1 : 0);
     }
 
-    /// <summary>An answer without any: it says why.</summary>
+    /// <summary>An error reply with the given RCODE and no records.</summary>
     internal static byte[] Fail(ReadOnlySpan<byte> message, DnsQuery? query, int reason) =>
-        Headed(message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | AsksOthers | reason, 0, 0);
+        Headed(message[..(query?.End ?? DnsQuery.HeaderBytes)].ToArray(), IsReply | RecursionAvailable | reason, 0, 0);
 
-    /// <summary>An address as a record holds it.</summary>
+    /// <summary>An A or AAAA record.</summary>
     internal static DnsRecord Of(IPAddress address, int seconds) =>
         address.GetAddressBytes() is { Length: 4 } four
             ? new DnsRecord(AddressType, seconds, four)
@@ -80,7 +80,7 @@ internal static class DnsReply
         var data = new List<byte>();
         foreach (var label in name.Split('.').Select(Encoding.UTF8.GetBytes))
         {
-            if (label.Length is 0 or > LongestLabel)
+            if (label.Length is 0 or > MaxLabelLength)
                 return null;
             data.Add((byte)label.Length);
             data.AddRange(label);
@@ -98,8 +98,8 @@ internal static class DnsReply
 
     private static byte[] Headed(byte[] reply, int flags, int answers, int additions)
     {
-        var asked = DnsQuery.Number(reply, 2);
-        Write(2, flags | (asked & (0x7800 | WantsMore)));
+        var queryFlags = DnsQuery.Number(reply, 2);
+        Write(2, flags | (queryFlags & (0x7800 | RecursionDesired)));
         Write(4, reply.Length > DnsQuery.HeaderBytes ? 1 : 0);
         Write(6, answers);
         Write(8, 0);
@@ -119,13 +119,13 @@ internal static class DnsReply
     }
 }
 
-/// <summary>One answer.</summary>
-/// <param name="Seconds">for which it may be remembered</param>
+/// <summary>A resource record.</summary>
+/// <param name="Seconds">the TTL</param>
 internal sealed record DnsRecord(int Type, int Seconds, byte[] Data)
 {
-    /// <summary>Type, class, seconds, length.</summary>
+    /// <summary>Type, class, TTL and data length.</summary>
     internal const int HeadBytes = 10;
 
-    /// <summary>The encoded name that it is about; null for the name of the question.</summary>
+    /// <summary>The encoded owner name; null for the name in the question.</summary>
     internal byte[]? Owner { get; init; }
 }

@@ -4,24 +4,24 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Answers what tasks ask: by the cluster's names, or with what upstream servers say.</summary>
+/// <summary>The tasks' DNS server: resolves cluster names, and forwards other queries upstream.</summary>
 internal sealed class DnsServer(
     Func<IPAddress, DnsOrigin> originOf, DnsUpstreams upstreams, HelperWork work, Chance chance, TimeProvider time)
 {
-    private const int LongestQuery = 4096;
+    private const int MaxQueryBytes = 4096;
 
-    /// <summary>Of one task, connections and questions for others at once; it asks again for those beyond.</summary>
-    private const int MostOfOne = 500;
+    /// <summary>Concurrent connections and forwarded queries per task. Any excess is dropped, and retried.</summary>
+    private const int MaxPerClient = 500;
 
     private static readonly TimeSpan Idle = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, int> _open = [];
 
-    /// <summary>Until cancelled; whatever has arrived by then is answered.</summary>
+    /// <summary>Runs until cancelled. Queries that have arrived by then are still served.</summary>
     internal async Task ServeDatagramsAsync(Socket socket, CancellationToken ct)
     {
-        var buffer = new byte[LongestQuery];
+        var buffer = new byte[MaxQueryBytes];
         var anyone = new IPEndPoint(IPAddress.Any, 0);
         try
         {
@@ -30,7 +30,7 @@ internal sealed class DnsServer(
         }
         catch (OperationCanceledException)
         {
-            // A socket with a partner gets nothing more from others: they reach the one that was opened beside it.
+            // A connected socket gets no new queries: they go to the other socket on this port (SO_REUSEPORT).
             await socket.ConnectAsync(socket.LocalEndPoint!, CancellationToken.None);
             while (socket.Poll(TimeSpan.Zero, SelectMode.SelectRead))
                 Take(await socket.ReceiveFromAsync(buffer, SocketFlags.None, anyone, CancellationToken.None));
@@ -38,18 +38,18 @@ internal sealed class DnsServer(
 
         void Take(SocketReceiveFromResult received)
         {
-            var asker = (IPEndPoint)received.RemoteEndPoint;
+            var client = (IPEndPoint)received.RemoteEndPoint;
             var message = buffer[..received.ReceivedBytes];
-            var origin = originOf(asker.Address);
+            var origin = originOf(client.Address);
             var decision = ClusterResolver.Decide(origin, message, isStream: false, chance);
             if (decision.Reply is { } reply)
-                work.Begin(SendAsync(socket, asker, reply));
+                work.Begin(SendAsync(socket, client, reply));
             else if (decision.Elsewhere is not null)
-                Begin(asker.Address, () => ForwardAsync(socket, asker, origin, decision));
+                Begin(client.Address, () => ForwardAsync(socket, client, origin, decision));
         }
     }
 
-    /// <summary>Until cancelled; who has connected by then is still answered.</summary>
+    /// <summary>Runs until cancelled. Clients that have connected by then are still served.</summary>
     internal async Task ServeStreamsAsync(Socket listener, CancellationToken ct)
     {
         try
@@ -65,13 +65,13 @@ internal sealed class DnsServer(
 
         void Take(Socket connection)
         {
-            if (connection.RemoteEndPoint is not IPEndPoint asker
-                || !Begin(asker.Address, () => ServeAsync(connection, asker.Address, ct)))
+            if (connection.RemoteEndPoint is not IPEndPoint client
+                || !Begin(client.Address, () => ServeAsync(connection, client.Address, ct)))
                 connection.Dispose();
         }
     }
 
-    private async Task ServeAsync(Socket connection, IPAddress asker, CancellationToken ct)
+    private async Task ServeAsync(Socket connection, IPAddress client, CancellationToken ct)
     {
         using (connection)
             do
@@ -79,10 +79,10 @@ internal sealed class DnsServer(
                 using var idle = new CancellationTokenSource(Idle, time);
                 if (await DnsStream.ReadAsync(connection, idle.Token) is not { } message)
                     return;
-                var origin = originOf(asker);
+                var origin = originOf(client);
                 var decision = ClusterResolver.Decide(origin, message, isStream: true, chance);
                 var reply = decision.Elsewhere is not null
-                    ? await AskUpstreamAsync(origin, decision, isStream: true)
+                    ? await QueryUpstreamAsync(origin, decision, isStream: true)
                     : decision.Reply;
                 if (reply is null)
                     return;
@@ -92,27 +92,27 @@ internal sealed class DnsServer(
             while (!ct.IsCancellationRequested);
     }
 
-    private async Task ForwardAsync(Socket socket, IPEndPoint asker, DnsOrigin origin, NamesDecision decision) =>
-        await SendAsync(socket, asker, await AskUpstreamAsync(origin, decision, isStream: false));
+    private async Task ForwardAsync(Socket socket, IPEndPoint client, DnsOrigin origin, NamesDecision decision) =>
+        await SendAsync(socket, client, await QueryUpstreamAsync(origin, decision, isStream: false));
 
-    private async Task<byte[]> AskUpstreamAsync(DnsOrigin origin, NamesDecision decision, bool isStream)
+    private async Task<byte[]> QueryUpstreamAsync(DnsOrigin origin, NamesDecision decision, bool isStream)
     {
         var reply = await upstreams.AskAsync(origin, decision.Elsewhere!, isStream, CancellationToken.None);
         return decision.Alias?.Complete(reply) ?? reply;
     }
 
-    private static async Task SendAsync(Socket socket, IPEndPoint asker, byte[] reply) =>
-        await socket.SendToAsync(reply, SocketFlags.None, asker);
+    private static async Task SendAsync(Socket socket, IPEndPoint client, byte[] reply) =>
+        await socket.SendToAsync(reply, SocketFlags.None, client);
 
-    /// <returns>false when the asker has too much under way</returns>
-    private bool Begin(IPAddress asker, Func<Task> answer)
+    /// <returns>false if the client has too many requests in flight</returns>
+    private bool Begin(IPAddress client, Func<Task> answer)
     {
         lock (_lock)
         {
-            var open = _open.GetValueOrDefault(asker);
-            if (open >= MostOfOne)
+            var open = _open.GetValueOrDefault(client);
+            if (open >= MaxPerClient)
                 return false;
-            _open[asker] = open + 1;
+            _open[client] = open + 1;
         }
         work.Begin(AnswerAsync());
         return true;
@@ -126,8 +126,8 @@ internal sealed class DnsServer(
             finally
             {
                 lock (_lock)
-                    if (--_open[asker] == 0)
-                        _open.Remove(asker);
+                    if (--_open[client] == 0)
+                        _open.Remove(client);
             }
         }
     }

@@ -3,15 +3,15 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>The host's own name servers, as resolv.conf(5) writes them.</summary>
+/// <summary>The host's name servers, from resolv.conf(5).</summary>
 internal static class DnsServers
 {
-    /// <summary>The C library asks no more either.</summary>
-    private const int Most = 3;
+    /// <summary>The same limit as in the C library.</summary>
+    private const int MaxServers = 3;
 
     internal const int Port = 53;
 
-    /// <summary>Without a line in the file it is the one on the host itself.</summary>
+    /// <summary>Without a nameserver line, the local host is used.</summary>
     internal static ImmutableArray<IPEndPoint> Default { get; } = [new IPEndPoint(IPAddress.Loopback, Port)];
 
     internal static ImmutableArray<IPEndPoint> Read(Stream file) =>
@@ -34,11 +34,11 @@ internal static class DnsServers
     internal static ImmutableArray<IPEndPoint> Parse(IEnumerable<string> addresses) =>
     [
         .. addresses.Select(text => IPAddress.TryParse(text, out var server) ? new IPEndPoint(server, Port) : null)
-            .OfType<IPEndPoint>().Take(Most),
+            .OfType<IPEndPoint>().Take(MaxServers),
     ];
 
-    /// <summary>Name servers that are asked over the network, for <c>nft -f</c> in the router.</summary>
-    /// <param name="path">of the host's resolv.conf; a host without one has none</param>
+    /// <summary>The non-loopback IPv4 name servers, as input for <c>nft -f</c> in the router.</summary>
+    /// <param name="path">the host's resolv.conf; a missing file yields no servers</param>
     internal static string Elements(string path)
     {
         var servers = ReadFile(path).Select(server => server.Address)

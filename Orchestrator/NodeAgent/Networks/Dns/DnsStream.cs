@@ -3,10 +3,10 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Messages over TCP: each behind its length.</summary>
+/// <summary>Length-prefixed DNS messages over TCP.</summary>
 internal static class DnsStream
 {
-    /// <returns>null when the connection ends before a whole one</returns>
+    /// <returns>null if the connection closes before a complete message</returns>
     internal static async Task<byte[]?> ReadAsync(Socket socket, CancellationToken ct)
     {
         var length = new byte[2];

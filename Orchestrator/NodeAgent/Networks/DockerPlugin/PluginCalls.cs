@@ -9,22 +9,22 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
-/// The calls of Docker's remote network driver. It has no state: how a container joins stands in the options that the
-/// daemon gave it, and then in the alias of its interface.
+/// Implements Docker's remote network driver API. Stateless: a container's attachment is stored in the options that
+/// the daemon gave it, and then in its interface's alias.
 /// </summary>
 internal sealed class PluginCalls(
     Connector connector, HelperFile<DnsTable> names, PluginGuests guests, ContainerResolvers resolvers, HelperLog log)
 {
-    /// <summary>The daemon starts a container again whose engine passed this on.</summary>
+    /// <summary>The daemon retries a container start when the engine's error contains this prefix.</summary>
     private const string TryAgain = "swarmnet: try again: ";
 
     private const int ToGateway = 0;
     private const int OnLink = 1;
 
     /// <summary>The engine's ids are 64 characters of hexadecimal.</summary>
-    private const int ShortestId = 12;
+    private const int MinIdLength = 12;
 
-    /// <returns>null when there is no such call</returns>
+    /// <returns>null for an unknown call</returns>
     internal async Task<string?> AnswerAsync(PluginRequest request, CancellationToken ct)
     {
         try
@@ -41,7 +41,7 @@ internal sealed class PluginCalls(
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            // An engine that lost our answer may repeat its call without the body.
+            // An engine that missed the response may repeat its call without the body.
             return Refuse($"the {request.Path} request lacks required data: {e.Message}");
         }
 
@@ -85,12 +85,12 @@ internal sealed class PluginCalls(
     private async Task<JsonObject> CreateEndpointAsync(JsonElement call, CancellationToken ct)
     {
         var endpoint = Endpoint(call);
-        var wished = call.TryGetProperty("Interface", out var given) ? Text(given, "MacAddress") : "";
-        var chosen = wished.Length > 0 && PhysicalAddress.TryParse(wished, out var address) ? address : null;
+        var requested = call.TryGetProperty("Interface", out var given) ? Text(given, "MacAddress") : "";
+        var chosen = requested.Length > 0 && PhysicalAddress.TryParse(requested, out var address) ? address : null;
         var isTask = call.TryGetProperty("Options", out var options)
             && Text(options, LabelNames.AttachOption).Length > 0;
         var attachment = isTask
-            ? Own(Text(options, LabelNames.AttachOption))
+            ? ParseTaskAttachment(Text(options, LabelNames.AttachOption))
             : await guests.JoinAsync(endpoint, Text(call, "NetworkID"), ct);
         string mac;
         try
@@ -103,20 +103,18 @@ internal sealed class PluginCalls(
             throw;
         }
 
-        var made = new JsonObject { ["Address"] = $"{attachment.Address}/32" };
+        var created = new JsonObject { ["Address"] = $"{attachment.Address}/32" };
         if (attachment.Address6 is not null)
-            made["AddressIPv6"] = $"{attachment.Address6}/128";
+            created["AddressIPv6"] = $"{attachment.Address6}/128";
 
-        // The engine refuses an answer to what it has decided itself.
+        // The engine rejects a response that sets a value which it has already chosen.
         if (chosen is null)
-            made["MacAddress"] = mac;
-        return new JsonObject { ["Interface"] = made };
+            created["MacAddress"] = mac;
+        return new JsonObject { ["Interface"] = created };
     }
 
-    /// <summary>
-    /// The address of a task that ended may be another one's: its container cannot be started by hand.
-    /// </summary>
-    private Attachment Own(string text)
+    /// <summary>Rejects a manual start of an ended task's container, whose address may have been reused.</summary>
+    private Attachment ParseTaskAttachment(string text)
     {
         var attachment = Attachment.Parse(text)
             ?? throw new PluginException($"invalid value for the option {LabelNames.AttachOption}: '{text}'");
@@ -189,7 +187,7 @@ internal sealed class PluginCalls(
     private static string Endpoint(JsonElement call)
     {
         var id = Text(call, "EndpointID");
-        return id.Length >= ShortestId && id.All(char.IsAsciiLetterOrDigit)
+        return id.Length >= MinIdLength && id.All(char.IsAsciiLetterOrDigit)
             ? id
             : throw new PluginException($"'{id}' is not a valid endpoint ID");
     }

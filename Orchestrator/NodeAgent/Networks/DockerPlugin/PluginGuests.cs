@@ -6,24 +6,24 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
-/// What the helper asks the daemon when a container that is no task joins a network, or leaves: one line of JSON over
-/// the daemon's socket, answered by a <see cref="GuestAnswer"/>. One of <see cref="Join"/> and <see cref="Leave"/> is
+/// The helper's request to the daemon when a standalone container joins or leaves a network: one line of JSON on the
+/// daemon's socket, with a <see cref="GuestAnswer"/> in response. Either <see cref="Join"/> or <see cref="Leave"/> is
 /// set.
 /// </summary>
-/// <param name="Join">the engine's id of the container's end of the network</param>
-/// <param name="Leave">the same when it is over; also said of tasks, and not said again when the daemon is away</param>
+/// <param name="Join">the engine's ID of the joining endpoint</param>
+/// <param name="Leave">the ID of the leaving endpoint; also sent for tasks; not retried if the daemon is down</param>
 /// <param name="Network">the engine's id of the network to join</param>
 public sealed record GuestQuestion(string Join = "", string Leave = "", string Network = "")
 {
-    /// <summary>Longest line of question or answer, in bytes.</summary>
+    /// <summary>The maximum length of a request or response, in bytes.</summary>
     public const int LongestLine = 64 * 1024;
 }
 
 /// <param name="Attachment">text of an <see cref="Attachment"/></param>
-/// <param name="Error">why it may not join, for the user of the engine</param>
+/// <param name="Error">why the container cannot join, for the engine's user</param>
 public sealed record GuestAnswer(string Attachment = "", string Error = "")
 {
-    /// <summary>On a network that is for tasks only.</summary>
+    /// <summary>The error for a network that only tasks may join.</summary>
     public const string NotAttachable =
         "only service tasks can join this network; create the network with --attachable to allow other containers";
 }
@@ -32,20 +32,20 @@ public sealed record GuestAnswer(string Attachment = "", string Error = "")
 [JsonSerializable(typeof(GuestAnswer))]
 public sealed partial class GuestJson : JsonSerializerContext;
 
-/// <summary>Asks the daemon on behalf of containers that are no tasks.</summary>
+/// <summary>Sends requests to the daemon on behalf of standalone containers.</summary>
 /// <param name="socket">path of the daemon's socket</param>
-/// <param name="work">takes what the engine need not wait for: it stops no container meanwhile</param>
+/// <param name="work">runs leaves in the background, because a waiting engine stops no containers</param>
 internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider time)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
-    /// <exception cref="PluginException">it may not join, or the daemon does not answer</exception>
+    /// <exception cref="PluginException">the join is rejected, or the daemon does not respond</exception>
     internal async Task<Attachment> JoinAsync(string endpoint, string network, CancellationToken ct)
     {
         GuestAnswer answer;
         try
         {
-            answer = await AskAsync(new GuestQuestion(Join: endpoint, Network: network), ct);
+            answer = await RequestAsync(new GuestQuestion(Join: endpoint, Network: network), ct);
         }
         catch (Exception e) when (e is IOException or SocketException or JsonException)
         {
@@ -62,31 +62,31 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
                 $"the swarmnet daemon returned '{answer.Attachment}', which is not a valid address");
     }
 
-    /// <summary>Nobody minds when the daemon is away: it looks at what is there when it starts.</summary>
+    /// <summary>Failures are ignored: a daemon that was down reconciles the endpoints when it starts.</summary>
     internal void Leave(string endpoint) => work.Begin(LeaveAsync(endpoint));
 
     private async Task LeaveAsync(string endpoint)
     {
         try
         {
-            await AskAsync(new GuestQuestion(Leave: endpoint), CancellationToken.None);
+            await RequestAsync(new GuestQuestion(Leave: endpoint), CancellationToken.None);
         }
         catch (Exception e) when (e is IOException or SocketException or JsonException)
         {
         }
     }
 
-    private async Task<GuestAnswer> AskAsync(GuestQuestion question, CancellationToken ct)
+    private async Task<GuestAnswer> RequestAsync(GuestQuestion request, CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        using var timer = new CancellationTokenSource(RequestTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         using var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
             await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), either.Token);
             await using var stream = new NetworkStream(connection);
-            var asked = JsonSerializer.SerializeToUtf8Bytes(question, GuestJson.Default.GuestQuestion);
-            await stream.WriteAsync((byte[])[.. asked, (byte)'\n'], either.Token);
+            var payload = JsonSerializer.SerializeToUtf8Bytes(request, GuestJson.Default.GuestQuestion);
+            await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], either.Token);
             using var reader = new StreamReader(stream);
             var answer = await reader.ReadLineAsync(either.Token) ?? throw new IOException("no response");
             return JsonSerializer.Deserialize(answer, GuestJson.Default.GuestAnswer)

@@ -4,17 +4,17 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
-/// <summary>A call of the engine, as HTTP/1.1.</summary>
+/// <summary>An HTTP/1.1 request from the engine.</summary>
 internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
 {
-    /// <summary>Of a whole request, in bytes; real ones have some hundred.</summary>
+    /// <summary>The size limit of a whole request. Real ones have a few hundred bytes.</summary>
     internal const int MostBytes = 1 << 20;
 
     private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
-    /// <param name="received">all that came so far</param>
-    /// <returns>null when more is to come</returns>
-    /// <exception cref="FormatException">it is no request, whatever may come</exception>
+    /// <param name="received">all bytes received so far</param>
+    /// <returns>null if the request is incomplete</returns>
+    /// <exception cref="FormatException">the request is malformed</exception>
     internal static PluginRequest? Parse(ReadOnlySpan<byte> received)
     {
         if (received.Length > MostBytes)
@@ -67,7 +67,7 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
         return null;
     }
 
-    /// <returns>whether all lines after the last chunk are there</returns>
+    /// <returns>whether the trailer is complete</returns>
     private static bool Trailer(ReadOnlySpan<byte> rest)
     {
         while (Line(ref rest) is { } line)

@@ -5,15 +5,15 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
-/// Serves the engine's calls over a unix socket. A web server that does more costs ten times the memory, and this
-/// process is on every node.
+/// A minimal HTTP server for the engine's calls, on a Unix socket. A full web server would use ten times the memory,
+/// on every node.
 /// </summary>
 internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvider time)
 {
-    private const int PieceBytes = 8 * 1024;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private const int BufferBytes = 8 * 1024;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>Until cancelled; who has connected by then is still served, and counts as work.</summary>
+    /// <summary>Runs until cancelled. Clients that have connected by then are still served, as pending work.</summary>
     internal async Task RunAsync(Socket listener, CancellationToken ct)
     {
         try
@@ -28,12 +28,12 @@ internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvi
         }
     }
 
-    /// <summary>One call a connection: an engine never finds one closed that it means to use again.</summary>
+    /// <summary>One call per connection, so that the engine never reuses a closed connection.</summary>
     private async Task ServeAsync(Socket connection)
     {
-        using var patience = new CancellationTokenSource(Patience, time);
+        using var timer = new CancellationTokenSource(RequestTimeout, time);
         using (connection)
-            await connection.SendAsync(await AnswerAsync(connection, patience.Token), patience.Token);
+            await connection.SendAsync(await AnswerAsync(connection, timer.Token), timer.Token);
     }
 
     private async Task<byte[]> AnswerAsync(Socket connection, CancellationToken ct)
@@ -55,7 +55,7 @@ internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvi
     /// <returns>null when the connection ended before a whole request</returns>
     private static async Task<PluginRequest?> ReceiveAsync(Socket connection, CancellationToken ct)
     {
-        var received = new byte[PieceBytes];
+        var received = new byte[BufferBytes];
         var length = 0;
         while (true)
         {

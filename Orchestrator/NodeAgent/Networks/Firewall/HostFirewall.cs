@@ -3,19 +3,19 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>
-/// Lets what belongs to the networks through the host's own firewall, as <c>iptables</c> has it: Docker and ufw drop
-/// what the host forwards, ufw also what comes in.
+/// Opens the host's <c>iptables</c> firewall for overlay traffic. Docker and ufw drop forwarded packets, and ufw also
+/// drops incoming ones.
 /// </summary>
 internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings settings)
 {
-    /// <summary>Both programs say it of rules that are not theirs.</summary>
+    /// <summary>Both programs print this for rules that were written with nft.</summary>
     private const string NotOurs = "use 'nft' tool";
 
     private const string Ipv6Program = "ip6tables";
     private static readonly ImmutableArray<string> Programs = ["iptables", Ipv6Program];
 
-    /// <summary>Changes nothing when all is well.</summary>
-    /// <param name="innerPort">UDP port that takes what comes out of the tunnel; 0: there is none</param>
+    /// <summary>Idempotent.</summary>
+    /// <param name="innerPort">the UDP port that receives traffic from the tunnel; 0 if there is none</param>
     internal async Task OpenAsync(int innerPort, CancellationToken ct)
     {
         try
@@ -31,7 +31,7 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
         IEnumerable<string> Plan(string program, string[] listing) => Opening(program, listing, innerPort);
     }
 
-    /// <returns>whether nothing is missing</returns>
+    /// <returns>whether all required rules exist</returns>
     internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
     {
         foreach (var program in Present())
@@ -53,7 +53,7 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
                 await programs.RunAsync(settings.HostSpace, [program, "-w", .. command.Split(' ')], "", ct);
     }
 
-    /// <returns>empty for a firewall that somebody wrote with nft: it is that one's to open</returns>
+    /// <returns>empty for a firewall that was written with nft, which its administrator must open</returns>
     private async Task<string[]> RulesAsync(string program, CancellationToken ct)
     {
         try

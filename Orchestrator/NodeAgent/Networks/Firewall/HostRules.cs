@@ -6,13 +6,13 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>
-/// The rules of the host itself: published ports lead to the router, with the client's address. Said whole each time,
-/// in one transaction that leaves the table and its hooks where they are: no packet passes between two of them.
+/// The host's nftables rules: they send published ports to the router, and keep the client's address. All rules are
+/// replaced in one transaction that keeps the table and its hooks, so no packet sees a partial rule set.
 /// </summary>
 /// <remarks>
-/// A client's packet that comes late or out of its window is not translated (see <see cref="RouterRules"/>): the host
-/// would take it for its own and answer with a reset. So it is dropped. So is a packet from outside for a loopback
-/// address, which NAT (the engine's too) would translate before the kernel checks it, or for the router itself.
+/// A late or out-of-window packet from a client is not translated (see <see cref="RouterRules"/>), and the host would
+/// respond to it with a reset, so it is dropped. External packets are also dropped if addressed to the router itself,
+/// or to a loopback address, which NAT (the engine's too) would translate before the kernel checks it.
 /// <para>
 /// Firewalls such as ufw-docker recognize traffic to containers by its private destination, but the router's addresses
 /// are not private. So <c>alias</c> moves the destination to the end of Docker's default subnet just before iptables'
@@ -105,7 +105,7 @@ internal static class HostRules
         string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSource));
 
     /// <summary>To follow <see cref="Text"/>. See <see cref="UplinkRange.TrustedSource"/>.</summary>
-    /// <param name="ports">of the gateway</param>
+    /// <param name="ports">the gateway's ports</param>
     internal static string TrustedProxies(
         ProxySettings? gateway, ImmutableArray<uint> ports, UplinkRange range4, UplinkRange range6)
     {
@@ -120,8 +120,8 @@ internal static class HostRules
                 + $"snat {ip} to {range.TrustedSource}\n");
     }
 
-    /// <param name="everywhere">ports that lead to the router whatever address of the host is asked</param>
-    /// <param name="single">ports of single addresses</param>
+    /// <param name="everywhere">ports that are sent to the router on every address of the host</param>
+    /// <param name="single">ports that are published on one address</param>
     /// <param name="excepted">addresses at which a program of the host keeps a port</param>
     /// <param name="hasNamespaces">tasks outside the default namespace run here</param>
     internal static string Text(

@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>A port of the host.</summary>
-/// <param name="Address">null: of all its addresses</param>
+/// <param name="Address">null for all addresses</param>
 internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? Address, uint Number)
 {
     public override string ToString() => Address is null
@@ -14,16 +14,16 @@ internal readonly record struct LocalPortKey(PortProtocol Protocol, IPAddress? A
         : $"{ProtocolName.Of(Protocol)}/{new IPEndPoint(Address, (int)Number)}";
 }
 
-/// <summary>A port of the host that leads to one of its own tasks.</summary>
-/// <param name="Entry4">the router's address that stands for the host's; null: not by IPv4</param>
-/// <param name="Entry6">null: not by IPv6</param>
-/// <param name="Target">port of the task</param>
+/// <summary>A host port that is forwarded to a local task.</summary>
+/// <param name="Entry4">the router address that represents the host address; null if IPv4 is not used</param>
+/// <param name="Entry6">null if IPv6 is not used</param>
+/// <param name="Target">the task's port</param>
 internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress? Entry6, uint Target)
 {
-    /// <summary>The first of each kind that the task has.</summary>
+    /// <summary>The task's addresses. The first of each family is used.</summary>
     internal required ImmutableArray<IPAddress> Addresses { get; init; }
 
-    /// <summary>Each address of the router's with the task's address that it leads to.</summary>
+    /// <summary>Pairs each router address with the task address that it forwards to.</summary>
     internal IEnumerable<(IPAddress Entry, IPAddress Target)> Ways()
     {
         foreach (var entry in new[] { Entry4, Entry6 }.OfType<IPAddress>())
@@ -32,11 +32,11 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress?
     }
 }
 
-/// <summary>All ports of the host that lead to its own tasks.</summary>
+/// <summary>All host ports that are forwarded to local tasks.</summary>
 /// <param name="Entries">
-/// the router's address for each of the host's that is asked for by name: a packet's own is lost on its way there
+/// the router address for each explicitly bound host address; NAT loses a packet's original destination
 /// </param>
-/// <param name="Unfit">those for which no such address was left</param>
+/// <param name="Unfit">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,
     ImmutableDictionary<IPAddress, IPAddress> Entries,
@@ -44,21 +44,21 @@ internal sealed record LocalPortPlan(
 {
     internal static LocalPortPlan Empty { get; } = new([], ImmutableDictionary<IPAddress, IPAddress>.Empty, []);
 
-    /// <param name="tasks">the first one that asks for a port has it</param>
+    /// <param name="tasks">if several request the same port, the first one gets it</param>
     internal LocalPortPlan Next(ImmutableArray<PublishedTask> tasks)
     {
         var wanted = tasks.SelectMany(task => task.Ports, (task, port) => (Task: task, Port: port))
-            .Where(wish => wish.Port is { Mode: PublishMode.Host, Published: > 0 })
-            .DistinctBy(wish => KeyOf(wish.Port))
+            .Where(claim => claim.Port is { Mode: PublishMode.Host, Published: > 0 })
+            .DistinctBy(claim => KeyOf(claim.Port))
             .ToArray();
-        var entries = EntriesOf([.. wanted.Select(wish => AddressOf(wish.Port)).OfType<IPAddress>()]);
-        var fits = wanted.ToLookup(wish => AddressOf(wish.Port) is not { } address || entries.ContainsKey(address));
+        var entries = EntriesOf([.. wanted.Select(claim => AddressOf(claim.Port)).OfType<IPAddress>()]);
+        var fits = wanted.ToLookup(claim => AddressOf(claim.Port) is not { } address || entries.ContainsKey(address));
         return new LocalPortPlan(
-            [.. fits[true].Select(wish => Make(wish.Task, wish.Port, entries))], entries,
-            [.. fits[false].Select(wish => KeyOf(wish.Port))]);
+            [.. fits[true].Select(claim => Create(claim.Task, claim.Port, entries))], entries,
+            [.. fits[false].Select(claim => KeyOf(claim.Port))]);
     }
 
-    private static LocalPort Make(
+    private static LocalPort Create(
         PublishedTask task, PortConfig port, ImmutableDictionary<IPAddress, IPAddress> entries)
     {
         var key = KeyOf(port);
@@ -75,8 +75,8 @@ internal sealed record LocalPortPlan(
     }
 
     /// <summary>
-    /// Who has one keeps it, since connections are made meanwhile; the others get the same ones after a restart, as far
-    /// as that goes.
+    /// Existing mappings are kept, because connections may use them. New ones are derived from a hash, so that they are
+    /// the same after a restart where possible.
     /// </summary>
     private ImmutableDictionary<IPAddress, IPAddress> EntriesOf(HashSet<IPAddress> addresses)
     {

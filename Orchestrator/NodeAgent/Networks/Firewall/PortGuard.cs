@@ -7,8 +7,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>
-/// Ports of the host that may lead to tasks: a program that has one already keeps it, and one that wants it later is
-/// told that it is in use. A program that listens on single addresses keeps only those.
+/// Reserves the host ports that are forwarded to tasks. A program that already has a port keeps it, and a later one
+/// gets EADDRINUSE. A program that listens on specific addresses keeps only those.
 /// </summary>
 /// <param name="space">path of the host's network namespace; empty: our own</param>
 internal sealed class PortGuard(string space) : IDisposable
@@ -22,19 +22,19 @@ internal sealed class PortGuard(string space) : IDisposable
     private static readonly ImmutableArray<IPAddress> Resolvers =
         [IPAddress.Parse("127.0.0.53"), IPAddress.Parse("127.0.0.54")];
 
-    /// <summary>Bound and never listened to. null: clients of the host use the number for a while.</summary>
+    /// <summary>Bound, but never listening. Null if the host's outgoing connections currently use the port.</summary>
     private readonly Dictionary<LocalPortKey, Socket?> _held = [];
 
-    /// <summary>Ports that programs had the last time. To name them costs a look at all that the host runs.</summary>
+    /// <summary>Caches the programs that hold ports, because finding them scans all processes.</summary>
     private Dictionary<LocalPortKey, ImmutableArray<PortHolder>> _taken = [];
 
     /// <summary>Where the host's resolver keeps the port, whether or not it runs at the moment.</summary>
     internal static IEnumerable<LocalPortKey> ReservedOf(LocalPortKey port) =>
         port is { Number: Dns, Address: null } ? Resolvers.Select(address => port with { Address = address }) : [];
 
-    /// <summary>Lets go of all others.</summary>
-    /// <param name="look">find out anew who has a port</param>
-    /// <returns>those that a program of the host has, as a whole or at single addresses, with its name</returns>
+    /// <summary>Reserves the given ports, and releases all others.</summary>
+    /// <param name="look">discard the cache of port holders</param>
+    /// <returns>the ports that host programs hold, on all or on specific addresses, with the program's name</returns>
     internal IReadOnlyDictionary<LocalPortKey, string> Keep(IReadOnlyCollection<LocalPortKey> wanted, bool look)
     {
         if (look)
@@ -58,7 +58,7 @@ internal sealed class PortGuard(string space) : IDisposable
 
     public void Dispose() => Keep([], look: false);
 
-    /// <returns>who has it; empty when it is ours</returns>
+    /// <returns>the programs that hold the port; empty if it is available to tasks</returns>
     private ImmutableArray<PortHolder> Hold(LocalPortKey port)
     {
         Socket socket;
@@ -68,12 +68,12 @@ internal sealed class PortGuard(string space) : IDisposable
         }
         catch (SocketException)
         {
-            // What the kernel does not have no program has.
+            // If the kernel lacks the protocol, no program can hold the port.
             _held[port] = null;
             return [];
         }
 
-        // Not the managed call: it lets others share a port that nobody listens to.
+        // Not Socket.Bind, which lets others share a port that has no listener.
         var address = socket.AddressFamily == AddressFamily.InterNetwork
             ? port.Address ?? IPAddress.Any
             : (port.Address ?? IPAddress.IPv6Any).MapToIPv6();
@@ -108,7 +108,7 @@ internal sealed class PortGuard(string space) : IDisposable
 /// <summary>A program of the host that listens on a port.</summary>
 internal sealed record PortHolder(LocalPortKey Port, string Program);
 
-/// <summary>The sockets of the calling thread's network namespace, as <c>/proc</c> tells them.</summary>
+/// <summary>The sockets of the calling thread's network namespace, read from <c>/proc</c>.</summary>
 internal sealed class SocketTable
 {
     private const string Listening = "0A";
@@ -158,7 +158,7 @@ internal sealed class SocketTable
         return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;
     }
 
-    /// <param name="lines">of a file such as <c>/proc/net/tcp</c>, the first one being a title</param>
+    /// <param name="lines">a file such as <c>/proc/net/tcp</c>, including its header line</param>
     private void Add(PortProtocol protocol, IEnumerable<string> lines)
     {
         foreach (var line in lines.Skip(1))
@@ -190,7 +190,7 @@ internal sealed class SocketTable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return null; // it has just ended
+            return null; // the process has just exited
         }
     }
 

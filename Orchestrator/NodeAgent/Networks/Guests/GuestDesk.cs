@@ -9,20 +9,20 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Networks.Guests;
 
 /// <summary>
-/// Containers that are no tasks join attachable networks, as with <c>docker run --network</c>: the managers give them
-/// an address, and get it back when they have left.
+/// Attaches standalone containers to attachable networks, as with <c>docker run --network</c>. The managers allocate
+/// the address, and release it when the container leaves.
 /// </summary>
 internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster, KnownNetworks known)
 {
-    /// <summary>Longer than it takes a container to join, so that only those that are gone are missed twice.</summary>
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(30);
+    /// <summary>Longer than a join takes, so that only a removed container is missing in two checks.</summary>
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestDesk");
 
-    /// <summary>Joined since the daemon began; the managers may not have told them yet.</summary>
+    /// <summary>Endpoints that joined since the daemon started. The managers may not have sent them yet.</summary>
     private readonly ConcurrentDictionary<string, bool> _joined = new(StringComparer.Ordinal);
 
-    /// <summary>Whatever goes wrong is in the answer, in words for the user of the engine.</summary>
+    /// <summary>Failures are returned in the response, with a message for the engine's user.</summary>
     public async Task<GuestAnswer> AnswerAsync(GuestQuestion question, CancellationToken ct)
     {
         try
@@ -40,19 +40,19 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
         }
     }
 
-    /// <summary>Until cancelled: gives back the addresses of containers that left while nobody listened.</summary>
+    /// <summary>Periodically releases the addresses of containers whose leave was missed.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         ImmutableSortedSet<string> missed = [];
         while (true)
         {
-            await Task.Delay(LookInterval, agent.Clock, ct);
-            if (known.Told is not { Guests.IsEmpty: false } told)
+            await Task.Delay(CheckInterval, agent.Clock, ct);
+            if (known.Told is not { Guests.IsEmpty: false } view)
                 continue;
             try
             {
-                var there = await agent.Network.EndpointsAsync(ct);
-                var gone = told.Guests.Keys.Where(guest => !there.Any(guest.StartsWith)).ToImmutableSortedSet();
+                var existing = await agent.Network.EndpointsAsync(ct);
+                var gone = view.Guests.Keys.Where(guest => !existing.Any(guest.StartsWith)).ToImmutableSortedSet();
                 foreach (var guest in gone.Intersect(missed))
                     await LeaveAsync(guest, ct);
                 missed = gone;
@@ -73,7 +73,7 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
         if (!network!.Attachable)
             throw new NetworkException(GuestAnswer.NotAttachable);
         var request = new AttachRequest { Network = network.Id, Endpoint = endpoint };
-        var assigned = await AskAsync((client, manager) => client.AttachAsync(manager, agent.Identity, request, ct));
+        var assigned = await CallAsync((client, manager) => client.AttachAsync(manager, agent.Identity, request, ct));
         _joined[endpoint] = true;
         var task = new TaskNetworks(new TaskId(endpoint), [assigned], Dns: null) { IsGuest = true };
         return (await agent.Network.PrepareAsync(task, ct)).Attachments[0];
@@ -86,26 +86,26 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
         {
             Network = guest.Addresses[0].Network, Endpoint = guest.Id.Value, Names = names,
         };
-        return AskAsync((client, manager) => client.AttachAsync(manager, agent.Identity, request, ct));
+        return CallAsync((client, manager) => client.AttachAsync(manager, agent.Identity, request, ct));
     }
 
     public async Task LeaveAsync(string endpoint, CancellationToken ct)
     {
         await agent.Network.ReleaseAsync(new TaskId(endpoint), ct);
         var request = new DetachRequest { Endpoint = endpoint };
-        await AskAsync((client, manager) => client.DetachAsync(manager, agent.Identity, request, ct));
+        await CallAsync((client, manager) => client.DetachAsync(manager, agent.Identity, request, ct));
         _joined.TryRemove(endpoint, out _);
     }
 
-    /// <summary>One manager after the other, until one knows who leads.</summary>
-    private async Task<T> AskAsync<T>(Func<JoinClient, string, Task<T>> ask)
+    /// <summary>Tries each manager until one can serve the request.</summary>
+    private async Task<T> CallAsync<T>(Func<JoinClient, string, Task<T>> call)
     {
         JoinException? last = null;
         foreach (var manager in roster.Known)
         {
             try
             {
-                return await ask(new JoinClient(agent.Clock), manager);
+                return await call(new JoinClient(agent.Clock), manager);
             }
             catch (JoinException e) when (e.Failure is JoinFailure.Unreachable or JoinFailure.Unavailable)
             {

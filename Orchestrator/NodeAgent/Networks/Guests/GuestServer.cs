@@ -6,26 +6,26 @@ using Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 namespace Orchestrator.NodeAgent.Networks.Guests;
 
-/// <summary>Answers the helper of the networks over a socket: one line of JSON each way.</summary>
+/// <summary>Serves the network helper's requests on a socket: one line of JSON each way.</summary>
 internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, KnownNetworks known)
 {
-    private const int AtOnce = 8;
+    private const int Concurrency = 8;
 
-    /// <summary>Before the helper gives up, which would take this daemon for dead.</summary>
+    /// <summary>Shorter than the helper's timeout, after which it would report this daemon as down.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(8);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestServer");
-    private readonly Signal _look = new(agent.Clock);
+    private readonly Signal _changed = new(agent.Clock);
 
-    /// <summary>The networks are others now.</summary>
-    public void Look() => _look.Set();
+    /// <summary>Call when the networks have changed.</summary>
+    public void Look() => _changed.Set();
 
-    /// <summary>Until cancelled. There is no socket before there is a network to join.</summary>
+    /// <summary>Runs until cancelled. The socket is created only once an attachable network exists.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         while (agent.Options.GuestSocket.Length == 0 || known.Told?.Networks.Values.Any(net => net.Attachable) != true)
-            await _look.WaitAsync(ct);
+            await _changed.WaitAsync(ct);
         while (true)
         {
             try
@@ -45,11 +45,11 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
     {
         Directory.CreateDirectory(
             Path.GetDirectoryName(path)!, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        File.Delete(path); // of an earlier run
+        File.Delete(path); // left by an earlier run
         using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(path));
         listener.Listen();
-        await Task.WhenAll(Enumerable.Range(0, AtOnce).Select(_ => ServeAsync(listener, ct)));
+        await Task.WhenAll(Enumerable.Range(0, Concurrency).Select(_ => ServeAsync(listener, ct)));
     }
 
     private async Task ServeAsync(Socket listener, CancellationToken ct)
@@ -62,9 +62,9 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
             try
             {
                 await using var stream = new NetworkStream(connection);
-                if (await ReadAsync(stream, either.Token) is not { } question)
+                if (await ReadAsync(stream, either.Token) is not { } request)
                     continue;
-                var answer = await AnswerAsync(question, either.Token, ct);
+                var answer = await AnswerAsync(request, either.Token, ct);
                 var text = JsonSerializer.SerializeToUtf8Bytes(answer, GuestJson.Default.GuestAnswer);
                 await stream.WriteAsync((byte[])[.. text, (byte)'\n'], ct);
             }
@@ -76,11 +76,11 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
         }
     }
 
-    private async Task<GuestAnswer> AnswerAsync(GuestQuestion question, CancellationToken limited, CancellationToken ct)
+    private async Task<GuestAnswer> AnswerAsync(GuestQuestion request, CancellationToken limited, CancellationToken ct)
     {
         try
         {
-            return await desk.AnswerAsync(question, limited);
+            return await desk.AnswerAsync(request, limited);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -88,7 +88,7 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
         }
     }
 
-    /// <returns>null when it ends before its line does</returns>
+    /// <returns>null if the stream ends before a complete line</returns>
     private static async Task<GuestQuestion?> ReadAsync(Stream stream, CancellationToken ct)
     {
         var buffer = new byte[GuestQuestion.LongestLine];

@@ -10,17 +10,17 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
 /// <summary>
-/// The small process beside the daemon: <c>swarmnet network-helper …</c>. It serves the engine's driver and the
-/// cluster's names, and outlives the daemon, since without it engines hang and tasks find nobody. It also restarts
-/// the proxy.
+/// The daemon's small helper process, <c>swarmnet network-helper …</c>. It serves the engine's network driver and the
+/// cluster's DNS. It outlives the daemon, because the engine would hang and DNS would fail without it. It also
+/// restarts the proxy.
 /// </summary>
 public sealed class Helper
 {
-    /// <summary>Between two looks whether it is still wanted.</summary>
+    /// <summary>The interval for checking whether this helper is still needed.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
-    /// <summary>For what is under way when it ends.</summary>
-    private static readonly TimeSpan Farewell = TimeSpan.FromSeconds(8);
+    /// <summary>The time that in-flight requests get at shutdown.</summary>
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(8);
 
     private readonly HelperOptions _options;
     private readonly HelperRecord _self;
@@ -37,10 +37,10 @@ public sealed class Helper
         _work = new HelperWork(_log);
     }
 
-    /// <summary>Serves until it is told to end, is replaced, or its node is no more.</summary>
-    /// <param name="arguments">as <see cref="HelperLauncher"/> gives them</param>
-    /// <param name="ready">called once when it serves</param>
-    /// <exception cref="NetworkException">it cannot serve</exception>
+    /// <summary>Serves until it gets SIGTERM, is replaced, or its node leaves the cluster.</summary>
+    /// <param name="arguments">as passed by <see cref="HelperLauncher"/></param>
+    /// <param name="ready">called once when the helper is serving</param>
+    /// <exception cref="NetworkException">the helper cannot start</exception>
     public static async Task RunAsync(IReadOnlyList<string> arguments, Action ready)
     {
         if (HelperOptions.Read(arguments, out var kind) is not { } options)
@@ -60,7 +60,7 @@ public sealed class Helper
     private async Task ServeAsync(Action ready)
     {
         using var end = new CancellationTokenSource();
-        using var told = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
+        using var sigterm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, context =>
         {
             context.Cancel = true;
             end.CancelSoon();
@@ -83,12 +83,12 @@ public sealed class Helper
         using (var streams = HelperSockets.OpenNames(_options.Router, SocketType.Stream))
         using (var plugin = _options.Plugin.Length > 0 ? HelperSockets.OpenPlugin(_options.Plugin) : null)
         {
-            // Told apart from that of the helper that takes this one's place.
+            // The inode distinguishes this socket from that of a replacement helper.
             var socket = FileStamp.Of(_options.Plugin)?.Inode;
             List<Task> loops =
             [
                 dns.ServeDatagramsAsync(datagrams, end.Token), dns.ServeStreamsAsync(streams, end.Token),
-                StayAsync(end.Token),
+                UntilReplacedAsync(end.Token),
             ];
             if (plugin is not null)
                 loops.Add(new PluginServer(Calls(connector, names), _work, _time).RunAsync(plugin, end.Token));
@@ -104,24 +104,24 @@ public sealed class Helper
             await Task.WhenAll(loops);
             if (_options.Plugin.Length > 0 && FileStamp.Of(_options.Plugin)?.Inode == socket)
                 File.Delete(_options.Plugin);
-            using var farewell = new CancellationTokenSource(Farewell, _time);
-            await _work.IdleAsync(farewell.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            using var drain = new CancellationTokenSource(DrainTimeout, _time);
+            await _work.IdleAsync(drain.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         _log.Write("ends");
     }
 
-    /// <summary>Completes when another one serves, or the node has left its cluster.</summary>
-    private async Task StayAsync(CancellationToken ct)
+    /// <summary>Completes when another helper has taken over, or the node has left its cluster.</summary>
+    private async Task UntilReplacedAsync(CancellationToken ct)
     {
         using var timer = new PeriodicTimer(Pause, _time);
-        HelperRecord? there;
+        HelperRecord? current;
         do
         {
             await Task.WhenAny(timer.WaitForNextTickAsync(ct).AsTask());
-            there = HelperRecord.Load(_options.RecordFile);
+            current = HelperRecord.Load(_options.RecordFile);
         }
         while (!ct.IsCancellationRequested
-            && (there == _self || (there is null && File.Exists(_options.RecordFile))));
+            && (current == _self || (current is null && File.Exists(_options.RecordFile))));
     }
 
     private PluginCalls Calls(Connector connector, HelperFile<DnsTable> names) => new(

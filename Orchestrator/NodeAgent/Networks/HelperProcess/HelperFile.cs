@@ -1,14 +1,14 @@
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>What a file says that others replace while the helper runs.</summary>
-/// <param name="read">throws FormatException when it holds something else</param>
+/// <summary>Caches a parsed file that other processes replace while the helper runs.</summary>
+/// <param name="read">throws FormatException if the content is invalid</param>
 internal sealed class HelperFile<T>(string path, T empty, Func<Stream, T> read, HelperLog log)
 {
     private readonly Lock _lock = new();
     private FileStamp? _mark;
     private T _content = empty;
 
-    /// <summary>What is in it at this moment; one that is gone or damaged leaves what was there before.</summary>
+    /// <summary>The current content. If the file is missing or corrupt, the previous content is kept.</summary>
     internal T Current
     {
         get

@@ -1,11 +1,11 @@
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>The daemon's side of the helper: starts it, finds it again, replaces it, ends it.</summary>
+/// <summary>Lets the daemon start, adopt, replace and stop the network helper.</summary>
 /// <param name="binary">path of this program</param>
 public sealed class HelperLauncher(HelperOptions options, string binary, TimeProvider time)
 {
-    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>A small heap, one garbage collector, no diagnostics server, no tiers of compilation.</summary>
     private static readonly (string Name, string Value)[] Settings =
@@ -16,10 +16,10 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
     ];
 
     /// <summary>
-    /// Returns when a helper of this binary serves this router: the one that is there, or another one, which takes its
-    /// place without missing a question. Cheap when there is nothing to do.
+    /// Ensures that a helper from this binary serves this router. An outdated helper is replaced without dropping a
+    /// request. Cheap when there is nothing to do.
     /// </summary>
-    /// <exception cref="NetworkException">it does not start</exception>
+    /// <exception cref="NetworkException">the helper fails to start</exception>
     public async Task EnsureAsync(CancellationToken ct)
     {
         var kind = Kind();
@@ -41,7 +41,7 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
             File.Delete(left);
     }
 
-    /// <summary>It answers what it was asked before; one that does not end is killed.</summary>
+    /// <summary>Lets the helper finish its pending requests, and kills it after a timeout.</summary>
     internal static async Task EndAsync(HelperRecord? helper, TimeProvider time)
     {
         if (helper is not { Lives: true } || helper.Pid == Environment.ProcessId)
@@ -50,13 +50,13 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
         var start = time.GetTimestamp();
         while (helper.Lives)
         {
-            if (time.GetElapsedTime(start) > EndPatience)
+            if (time.GetElapsedTime(start) > StopTimeout)
                 DetachedProgram.Kill(helper.Pid);
-            await Task.Delay(Look, time, CancellationToken.None);
+            await Task.Delay(PollInterval, time, CancellationToken.None);
         }
     }
 
-    /// <summary>A router that was made anew has another inode; the helper's sockets are in the one before.</summary>
+    /// <summary>A recreated router has a new inode, while the helper's sockets are still in the old one.</summary>
     private string Kind()
     {
         var parts = $"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}";

@@ -3,11 +3,11 @@ using Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>What the process beside the daemon is told: paths, all absolute.</summary>
-/// <param name="Directory">of the daemon, for networks: it holds what the helper writes</param>
+/// <summary>The network helper's options. All paths are absolute.</summary>
+/// <param name="Directory">the daemon's network directory, which holds the helper's files</param>
 /// <param name="NamesFile">a <see cref="DnsTable"/></param>
-/// <param name="Router">network namespace in which names are served</param>
-/// <param name="Plugin">socket for the engine's calls; empty where no engine is</param>
+/// <param name="Router">the network namespace in which DNS is served</param>
+/// <param name="Plugin">socket for the engine's calls; empty if there is no engine</param>
 /// <param name="Resolvers">the host's resolv.conf</param>
 public sealed record HelperOptions(
     string Directory, string NamesFile, string Router, string Plugin, string Resolvers)
@@ -18,14 +18,14 @@ public sealed record HelperOptions(
     /// <summary>The runtime directory of the proxy that the helper restarts; empty for none.</summary>
     public string ProxyDirectory { get; init; } = "";
 
-    /// <summary>Where the daemon answers each <see cref="GuestQuestion"/>.</summary>
+    /// <summary>The socket on which the daemon serves each <see cref="GuestQuestion"/>.</summary>
     public string GuestSocket => Path.Combine(Directory, GuestFile);
 
     internal string RecordFile => Path.Combine(Directory, "helper");
 
     internal string LogFile => Path.Combine(Directory, "helper.log");
 
-    /// <summary>What <see cref="Read"/> reads.</summary>
+    /// <summary>The command line that <see cref="Read"/> parses.</summary>
     /// <param name="kind">see <see cref="HelperRecord.Kind"/></param>
     internal ImmutableArray<string> Arguments(string kind) =>
     [
@@ -34,7 +34,7 @@ public sealed record HelperOptions(
     ];
 
     /// <param name="arguments">without the command</param>
-    /// <returns>null when they are not those of a helper</returns>
+    /// <returns>null if the arguments are invalid</returns>
     internal static HelperOptions? Read(IReadOnlyList<string> arguments, out string kind)
     {
         kind = Option("--kind=");

@@ -3,9 +3,9 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>The helper that serves, as its file tells those who look for it.</summary>
-/// <param name="StartTicks">tells it from a later process with the same number</param>
-/// <param name="Kind">of what it was started from: binary, router, options; another one is to be replaced</param>
+/// <summary>The PID file of the running helper.</summary>
+/// <param name="StartTicks">distinguishes the helper from a later process with the same PID</param>
+/// <param name="Kind">a hash of the binary, router and options; a helper with another hash must be replaced</param>
 internal sealed record HelperRecord(int Pid, long StartTicks, string Kind)
 {
     internal static HelperRecord Own(string kind) => new(Environment.ProcessId, Ticks(Environment.ProcessId), kind);
@@ -32,7 +32,7 @@ internal sealed record HelperRecord(int Pid, long StartTicks, string Kind)
 
     internal bool Lives => StartTicks > 0 && Ticks(Pid) == StartTicks;
 
-    /// <returns>0 when there is no such process, or only its remains</returns>
+    /// <returns>the start time; 0 if the process does not exist or is a zombie</returns>
     private static long Ticks(int pid)
     {
         try

@@ -7,20 +7,20 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 /// <summary>The sockets that the helper serves.</summary>
 internal static class HelperSockets
 {
-    /// <summary>In the router: whatever name server of theirs tasks ask, its rules lead here.</summary>
+    /// <summary>The DNS address in the router, whose rules redirect the tasks' queries here.</summary>
     internal static readonly IPEndPoint Names = new(new IPAddress([169, 254, 77, 53]), 53);
 
     private const int SocketLevel = 1;
     private const int ReusePort = 15;
 
-    /// <summary>Opens one for names in the router's network namespace.</summary>
-    /// <exception cref="NetworkException">it cannot be had there</exception>
+    /// <summary>Opens a DNS socket in the router's network namespace.</summary>
+    /// <exception cref="NetworkException">the socket cannot be opened</exception>
     internal static Socket OpenNames(string router, SocketType type)
     {
         var socket = NamespaceThread.OpenSocket(router, type);
         try
         {
-            // The helper that takes this one's place is there before this one goes.
+            // A replacement helper binds the port before this one exits.
             socket.SetRawSocketOption(SocketLevel, ReusePort, BitConverter.GetBytes(1));
             socket.Bind(Names);
             if (type == SocketType.Stream)
@@ -34,7 +34,7 @@ internal static class HelperSockets
         }
     }
 
-    /// <summary>Takes the path over from whoever listens there: it is never without one.</summary>
+    /// <summary>Atomically replaces the socket at the path, so that there is always a listener.</summary>
     internal static Socket OpenPlugin(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);

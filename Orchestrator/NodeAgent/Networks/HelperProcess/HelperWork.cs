@@ -2,16 +2,15 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
-/// <summary>What the helper has begun for others: it does not end before that is done.</summary>
+/// <summary>Tracks the helper's in-flight requests, so that it can finish them before it exits.</summary>
 internal sealed class HelperWork(HelperLog log)
 {
     private readonly Lock _lock = new();
     private TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>How much is under way.</summary>
     internal int Count { get; private set; }
 
-    /// <summary>Whoever asked in vain asks again: what fails is noted, no more.</summary>
+    /// <summary>Failures are only logged, because clients retry.</summary>
     internal void Begin(Task task)
     {
         lock (_lock)
@@ -19,7 +18,7 @@ internal sealed class HelperWork(HelperLog log)
         _ = EndAsync(task);
     }
 
-    /// <summary>Completes when nothing is under way.</summary>
+    /// <summary>Completes when no request is in flight.</summary>
     internal async Task IdleAsync(CancellationToken ct)
     {
         Task idle;
@@ -36,7 +35,7 @@ internal sealed class HelperWork(HelperLog log)
     {
         await task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // On a broken connection who asked is gone.
+        // A socket error only means that the client disconnected.
         if (task.Exception?.InnerException is { } error and not SocketException)
             log.Write($"failed to handle a request: {error.Message}");
 

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
-/// <summary>A network device of the host, as <c>ip -j addr show</c> tells it.</summary>
+/// <summary>A network device of the host, parsed from <c>ip -j addr show</c>.</summary>
 internal sealed record HostDevice(string Name, int Mtu, ImmutableArray<IPAddress> Addresses)
 {
     internal static ImmutableArray<HostDevice> Read(string output)

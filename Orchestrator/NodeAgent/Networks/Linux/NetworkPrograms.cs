@@ -6,23 +6,23 @@ namespace Orchestrator.NodeAgent.Networks.Linux;
 /// <summary>Runs the host's programs for networks: <c>ip</c>, <c>nft</c>, <c>conntrack</c>, <c>sysctl</c>.</summary>
 public sealed class NetworkPrograms(TimeProvider time)
 {
-    private const int LongestComplaint = 2000;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private const int MaxErrorLength = 2000;
+    private static readonly TimeSpan RunTimeout = TimeSpan.FromSeconds(30);
 
     /// <param name="space">path of the network namespace that it runs in; empty: our own</param>
     /// <param name="input">its standard input</param>
     /// <returns>its standard output</returns>
-    /// <exception cref="NetworkException">it is missing, fails, or does not end</exception>
+    /// <exception cref="NetworkException">the program is missing, fails, or times out</exception>
     public async Task<string> RunAsync(
         string space, ImmutableArray<string> command, string input, CancellationToken ct)
     {
         using var process = Start(space, command);
-        var answer = await process.CaptureAsync(input, Patience, time, ct)
-            ?? throw new NetworkException($"{command[0]} did not finish within {Patience.TotalSeconds} seconds");
+        var answer = await process.CaptureAsync(input, RunTimeout, time, ct)
+            ?? throw new NetworkException($"{command[0]} did not finish within {RunTimeout.TotalSeconds} seconds");
         return answer.ExitCode == 0 ? answer.Output : throw Failed(command, answer.Errors);
     }
 
-    /// <summary>A program is where the thread is that starts it: so no other one needs to lead it there.</summary>
+    /// <summary>A child inherits the network namespace of the starting thread, so no wrapper is needed.</summary>
     private static ChildProcess Start(string space, ImmutableArray<string> command)
     {
         ChildProcess? process = null;
@@ -50,11 +50,11 @@ public sealed class NetworkPrograms(TimeProvider time)
         }
     }
 
-    private static NetworkException Failed(ImmutableArray<string> command, string complaint)
+    private static NetworkException Failed(ImmutableArray<string> command, string stderr)
     {
-        var words = complaint.Trim();
+        var text = stderr.Trim();
         return new NetworkException(
-            $"{command[0]}: {(words.Length > LongestComplaint ? words[..LongestComplaint] + " …" : words)}");
+            $"{command[0]}: {(text.Length > MaxErrorLength ? text[..MaxErrorLength] + " …" : text)}");
     }
 
     private static NetworkException Missing(string program)

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
-/// <summary>Programs of the host that networks are made with.</summary>
+/// <summary>The host programs that networks require.</summary>
 internal static class ProgramFiles
 {
     private const UnixFileMode Executable =

@@ -14,7 +14,7 @@ internal sealed record PolicedTask(
 
     /// <summary>Pure.</summary>
     /// <param name="previous">the last result: the tasks of a removed service keep their policy</param>
-    internal static ImmutableArray<PolicedTask> AllOf(NetworkWishes desired, ImmutableArray<PolicedTask> previous)
+    internal static ImmutableArray<PolicedTask> AllOf(NetworkIntent desired, ImmutableArray<PolicedTask> previous)
     {
         var view = desired.View;
         if (previous.IsEmpty && view.Services.Values.All(service => service.Policy is null))

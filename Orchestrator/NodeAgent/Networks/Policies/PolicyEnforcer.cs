@@ -27,7 +27,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
     /// <summary>Call it before routes change, so that every caller that has a route is already listed.</summary>
     /// <param name="isUnknown">the router's contents are unknown</param>
     /// <exception cref="NetworkException">the allow-lists cannot be applied, so no task may start</exception>
-    internal async Task FilterAsync(NetworkWishes desired, bool isUnknown, CancellationToken ct)
+    internal async Task FilterAsync(NetworkIntent desired, bool isUnknown, CancellationToken ct)
     {
         if (isUnknown)
         {

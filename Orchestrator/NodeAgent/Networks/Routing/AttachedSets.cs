@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>What the router's sets say of its interfaces to tasks, as <c>nft -j list</c> tells it.</summary>
+/// <summary>The router's nftables sets for task interfaces, parsed from <c>nft -j list</c>.</summary>
 internal sealed class AttachedSets
 {
     internal const string From = "from";
@@ -36,10 +36,9 @@ internal sealed class AttachedSets
     }
 
     /// <summary>
-    /// The transaction that takes out what belongs to no interface, and puts in what is missing; each of its lines may
-    /// be said again.
+    /// An idempotent transaction that removes the elements of deleted interfaces, and adds missing elements.
     /// </summary>
-    /// <param name="links">aliases of the interfaces that are there, by name</param>
+    /// <param name="links">aliases of the existing interfaces, by name</param>
     internal string Changes(IReadOnlyDictionary<string, string> links)
     {
         var text = new StringBuilder();
@@ -53,17 +52,17 @@ internal sealed class AttachedSets
             Remove($"hairpin{VethPair.Family(address)}", $"{address} . {address}");
 
         foreach (var (name, alias) in links)
-            if (Attachment.Parse(alias) is { } attachment && !IsWhole(name, attachment))
+            if (Attachment.Parse(alias) is { } attachment && !IsComplete(name, attachment))
                 text.Append(new VethPair(name, "", 0, attachment).Elements());
         return text.ToString();
 
-        // Deleting what is not there would fail and undo all the rest; what was just added is there.
+        // Deleting a missing element would abort the transaction, so each is added first.
         void Remove(string set, string key, string value = "") =>
             text.AppendLine($"add element inet sn {set} {{ {key}{value} }}")
                 .AppendLine($"delete element inet sn {set} {{ {key} }}");
     }
 
-    private bool IsWhole(string name, Attachment attachment) =>
+    private bool IsComplete(string name, Attachment attachment) =>
         _chains.ContainsKey(name) && _own.Contains(new OwnAddress(name, attachment.Address))
         && (attachment.Address6 is null || _own.Contains(new OwnAddress(name, attachment.Address6)));
 

@@ -12,9 +12,9 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSpan resetDelay, TimeProvider time)
 {
     /// <summary>
-    /// Whoever has no answer by then has lost a packet. To end what is just being answered would cut a connection.
+    /// A SYN that is unanswered for this long was lost. Deleting its entry earlier could break a handshake.
     /// </summary>
-    private static readonly TimeSpan AnswerTime = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan HandshakeTime = TimeSpan.FromMilliseconds(200);
 
     private const string Unanswered = "SYN_SENT";
 
@@ -30,7 +30,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
     /// <summary>The servers of the connections that have been scheduled for a reset.</summary>
     internal IEnumerable<IPAddress> ScheduledServers => _resets.Values.SelectMany(schedule => schedule.Servers);
 
-    /// <summary>Their clients are given other tasks with the next packet; established connections stay.</summary>
+    /// <summary>Moves these tasks' clients to other tasks with their next packet. Keeps open connections.</summary>
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">tasks that still run</param>
     /// <param name="isGone">whether the connection's task is removed; its entry is then deleted, after a reset</param>
@@ -38,7 +38,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
     /// addresses of tasks that are gone, whose node may have given their clients to another task
     /// </param>
     /// <returns>those of <paramref name="redirected"/> that have open connections; these stay</returns>
-    /// <exception cref="NetworkException">it cannot be known who has any</exception>
+    /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
         string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isGone,
         IReadOnlySet<IPAddress> redirected, CancellationToken ct)
@@ -67,7 +67,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
         ChallengeSegments.Send(space, due);
         if (Array.FindAll(moved, flow => flow.State == Unanswered) is { Length: > 0 } unanswered)
         {
-            await Task.Delay(AnswerTime, time, ct);
+            await Task.Delay(HandshakeTime, time, ct);
             _table.DeleteUnanswered(unanswered);
         }
         return inUse;

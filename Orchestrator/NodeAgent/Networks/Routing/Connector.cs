@@ -8,8 +8,8 @@ using Orchestrator.NodeAgent.Networks.Policies;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// Joins containers and processes to networks. What is joined stands in the kernel alone: an interface in the router,
-/// whose alias is its <see cref="Attachment"/>, and the router's sets, which <see cref="MendAsync"/> makes fit.
+/// Connects containers and processes to networks. The state is only in the kernel: an interface in the router, whose
+/// alias is its <see cref="Attachment"/>, and the router's sets, which <see cref="MendAsync"/> reconciles.
 /// </summary>
 /// <param name="router">path of the router's network namespace</param>
 /// <param name="host">a process in the host's network namespace, where the engine takes interfaces from</param>
@@ -18,46 +18,46 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
-    private readonly SemaphoreSlim _mending = new(1);
+    private readonly SemaphoreSlim _repairing = new(1);
     private readonly Lock _lock = new();
 
-    /// <summary>By endpoint, from its making to the engine's next question: most come at once.</summary>
-    private readonly ConcurrentDictionary<string, Attachment> _made = new();
+    /// <summary>Caches attachments by endpoint until the engine's next call, which usually follows at once.</summary>
+    private readonly ConcurrentDictionary<string, Attachment> _created = new();
 
     private Task? _next;
 
-    /// <summary>Makes the interface that the engine will move into a container.</summary>
-    /// <param name="endpoint">id that the engine gave this end of the network</param>
-    /// <param name="mac">that the container's user chose; null: any</param>
+    /// <summary>Creates the interface that the engine will move into a container.</summary>
+    /// <param name="endpoint">the engine's endpoint ID</param>
+    /// <param name="mac">the address that the user requested; null for any</param>
     /// <returns>the interface's hardware address, <c>02:42:0a:00:01:05</c></returns>
-    /// <exception cref="NetworkException">it cannot be made; nothing of it is left</exception>
+    /// <exception cref="NetworkException">creation failed and was rolled back</exception>
     public async Task<string> JoinAsync(
         string endpoint, Attachment attachment, PhysicalAddress? mac, CancellationToken ct)
     {
         var pair = VethPair.OfContainer(endpoint, host, attachment);
         if (mac is not null)
             pair = pair with { Mac = string.Join(':', mac.GetAddressBytes().Select(part => $"{part:x2}")) };
-        await MakeAsync(pair, _ => Task.CompletedTask, ct);
-        _made[endpoint] = attachment;
+        await CreateAsync(pair, _ => Task.CompletedTask, ct);
+        _created[endpoint] = attachment;
         return pair.Mac;
     }
 
-    /// <summary>Puts a process that has a network namespace of its own on its networks, as eth0, eth1, ….</summary>
+    /// <summary>Connects a process's network namespace to its networks, as eth0, eth1, ….</summary>
     /// <param name="pid">of a process in that namespace</param>
-    /// <exception cref="NetworkException">it cannot be done</exception>
+    /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
         var redirects = attachments.Where(attachment => attachment.IsGate).Select(gate => programs.RunAsync(
             $"/proc/{pid}/ns/net", ResolverRedirect.Command, ResolverRedirect.Add(gate.Address, gate.Gateway), ct));
-        await Task.WhenAll([MakeAllAsync(task, pid, attachments, ct), .. redirects]);
+        await Task.WhenAll([AddAllAsync(task, pid, attachments, ct), .. redirects]);
     }
 
-    private async Task MakeAllAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
+    private async Task AddAllAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
         foreach (var (place, attachment) in attachments.Index())
         {
             var pair = VethPair.OfProcess(task, place, pid, attachment);
-            await MakeAsync(pair, ct => programs.RunAsync($"/proc/{pid}/ns/net", Ip, pair.Inside(), ct), ct);
+            await CreateAsync(pair, ct => programs.RunAsync($"/proc/{pid}/ns/net", Ip, pair.Inside(), ct), ct);
         }
 
         // The namespace inherits the host's rp_filter. Strict mode drops translated packets on the other interfaces.
@@ -66,24 +66,24 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
                 $"/proc/{pid}/ns/net", ["sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter"], "", ct);
     }
 
-    /// <returns>how the container joined; null when it did not, or has left</returns>
+    /// <returns>null if the container has not joined, or has left</returns>
     public async Task<Attachment?> FindAsync(string endpoint, CancellationToken ct)
     {
-        if (_made.TryRemove(endpoint, out var made))
-            return made;
+        if (_created.TryRemove(endpoint, out var created))
+            return created;
         var name = VethPair.OuterName(endpoint);
         var links = await LinksAsync(ct);
         return links.GetValueOrDefault(name) is { } alias ? Attachment.Parse(alias) : null;
     }
 
-    /// <returns>of all containers that are on a network here, the first 12 characters of their endpoints' ids</returns>
+    /// <returns>the 12-character endpoint IDs of all containers that are on a network here</returns>
     public async Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) =>
         [.. (await LinksAsync(ct)).Keys.Select(name => name[1..])];
 
-    /// <summary>Removes what was made for the container, if anything.</summary>
+    /// <summary>Removes the container's interface, if it has one.</summary>
     public Task LeaveAsync(string endpoint, CancellationToken ct)
     {
-        _made.TryRemove(endpoint, out _);
+        _created.TryRemove(endpoint, out _);
         return LeaveAllAsync(VethPair.OuterName(endpoint), ct);
     }
 
@@ -91,30 +91,30 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     public Task LeaveAsync(TaskId task, CancellationToken ct) => LeaveAllAsync(VethPair.OuterName(task), ct);
 
     /// <summary>
-    /// Makes the router's sets fit the interfaces that are there: an engine that dies, or a process that ends, takes
-    /// its interface away and tells nobody.
+    /// Reconciles the router's sets with the existing interfaces. An interface disappears without notice when the
+    /// engine crashes or a process exits.
     /// </summary>
     public async Task MendAsync(CancellationToken ct)
     {
-        Task mending;
+        Task repair;
         lock (_lock)
-            mending = _next ??= MendNextAsync();
-        await mending.WaitAsync(ct);
+            repair = _next ??= RepairNextAsync();
+        await repair.WaitAsync(ct);
     }
 
-    public void Dispose() => _mending.Dispose();
+    public void Dispose() => _repairing.Dispose();
 
-    /// <summary>One for all who asked before it began: an engine that stops lets go of everything at once.</summary>
-    private async Task MendNextAsync()
+    /// <summary>One run serves all earlier callers: a stopping engine removes all endpoints at once.</summary>
+    private async Task RepairNextAsync()
     {
-        await Task.Yield(); // the caller notes it as the next one first
-        await _mending.WaitAsync();
+        await Task.Yield(); // lets the caller store this task first
+        await _repairing.WaitAsync();
         try
         {
             lock (_lock)
                 _next = null;
 
-            // The sets first: whoever joins makes the interface before it is in a set.
+            // List the sets first: a join creates its interface before it adds set elements.
             var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListAsync(set, CancellationToken.None)));
             var links = await LinksAsync(CancellationToken.None);
             var changes = AttachedSets.Read(sets).Changes(links);
@@ -123,12 +123,12 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
         }
         finally
         {
-            _mending.Release();
+            _repairing.Release();
         }
     }
 
-    /// <summary>Completes what is half made; what cannot be completed is made anew.</summary>
-    private async Task MakeAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
+    /// <summary>Completes a partially created pair, or recreates it if that fails.</summary>
+    private async Task CreateAsync(VethPair pair, Func<CancellationToken, Task> configure, CancellationToken ct)
     {
         if (await TryAsync(exists: false) is null || await TryAsync(exists: true) is null)
             return;
@@ -168,7 +168,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
             }
             catch (NetworkException)
             {
-                // It may have gone by itself, with its task's namespace.
+                // The interface may have disappeared with its task's namespace.
                 if ((await JoinedAsync()).Contains(name))
                     throw;
             }

@@ -4,22 +4,22 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// How the traffic between two nodes goes: encrypted when both have a key. What has to be let through on the way is the
-/// cluster's data port in both cases: nodes with a key have WireGuard there, and VXLAN one port further, where only
-/// nodes without a key send to them in the open.
+/// Chooses the transport between two nodes: encrypted if both have a key. Firewalls must allow the cluster's data port
+/// in either case. A node with a key has WireGuard on that port and VXLAN on the next one, which only nodes without a
+/// key reach unencrypted.
 /// </summary>
 internal static class DataPlan
 {
-    /// <summary>Of WireGuard, with the longer of the outer addresses.</summary>
+    /// <summary>WireGuard's overhead in bytes, with IPv6 outer addresses.</summary>
     internal const int Overhead = 80;
 
     internal static bool Encrypts(NetworkView view) =>
         view.Nodes.TryGetValue(view.Self, out var self) && HasKey(self);
 
-    /// <summary>Where this node takes frames.</summary>
+    /// <summary>This node's VXLAN port.</summary>
     internal static int PortOf(NetworkView view) => Encrypts(view) ? view.DataPort + 1 : view.DataPort;
 
-    /// <summary>Where another node takes the frames of this one.</summary>
+    /// <summary>The VXLAN endpoint at which this node reaches another.</summary>
     internal static DataEndpoint EndpointOf(RoutedNode node, IPAddress address, NetworkView view)
     {
         if (!HasKey(node))
@@ -47,7 +47,7 @@ internal static class DataPlan
                 yield return (node, address);
     }
 
-    /// <summary>32 bytes in base 64: whatever else a node says is no key, and goes into no configuration.</summary>
+    /// <summary>Requires 32 bytes in base64. Any other text from a node must not reach the configuration.</summary>
     private static bool HasKey(RoutedNode node)
     {
         Span<byte> key = stackalloc byte[33];
@@ -56,5 +56,5 @@ internal static class DataPlan
     }
 }
 
-/// <summary>Where a node takes the frames for its router.</summary>
+/// <summary>A node's VXLAN endpoint.</summary>
 internal sealed record DataEndpoint(IPAddress Address, int Port);

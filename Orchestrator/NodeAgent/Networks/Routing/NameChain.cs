@@ -12,7 +12,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// </summary>
 internal static class NameChain
 {
-    /// <param name="node">see <see cref="Rotation.InTurn"/></param>
+    /// <param name="node">see <see cref="Rotation.RoundRobin"/></param>
     internal static string Of(
         RoutedName name, IPAddress address, NameBackends backends, MeshDiversion mesh, string node)
     {
@@ -48,7 +48,7 @@ internal static class NameChain
 
         string Choose(NameBackend[] among, string suffix) => name.Spec.BySource
             ? Rotation.BySource([.. among.Select(AddressOf)], ip, suffix)
-            : Rotation.InTurn([.. among.Select(task => AddressOf(task) + suffix)], node);
+            : Rotation.RoundRobin([.. among.Select(task => AddressOf(task) + suffix)], node);
 
         // The port is matched first, so that only its connections advance the counter.
         string ShareOf(MappedPort port, int part) => part == tasks.Length ? ""

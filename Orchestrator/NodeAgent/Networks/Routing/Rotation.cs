@@ -2,26 +2,25 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Which task gets a connection, as the part of a rule behind <c>dnat ip to</c>.</summary>
+/// <summary>Builds the load balancing expression that follows <c>dnat ip to</c> in a rule.</summary>
 internal static class Rotation
 {
     /// <summary>
-    /// Clients fall into this many groups; a group stays at its task. Few enough to be said in a rule, many enough that
-    /// tasks get nearly equal shares.
+    /// Clients are hashed into this many buckets, each mapped to one task. Few enough to fit in a rule, and enough to
+    /// give tasks nearly equal shares.
     /// </summary>
     private const int Groups = 512;
-    private const int GroupsOfMany = 8192;
+    private const int LargeGroups = 8192;
     private const int Many = 64;
 
     /// <summary>The same on every node, so that a client gets the same task through each of them.</summary>
     private const string Seed = "0x736e";
 
-    /// <summary>One after the other.</summary>
     /// <param name="targets">addresses, each with its port when there is one; at least one</param>
     /// <param name="node">
-    /// each node and service begins elsewhere: else few connections through many nodes all get the first task
+    /// seeds the starting target; otherwise a few connections through many nodes would all go to the first task
     /// </param>
-    internal static string InTurn(IReadOnlyList<string> targets, string node)
+    internal static string RoundRobin(IReadOnlyList<string> targets, string node)
     {
         if (targets.Count == 1)
             return targets[0];
@@ -31,7 +30,7 @@ internal static class Rotation
     }
 
     /// <summary>
-    /// By the client's address. A task that comes or goes moves only the clients that it gets or had.
+    /// Rendezvous hashing by client address. Adding or removing a task moves only that task's clients.
     /// </summary>
     /// <param name="family"><c>ip</c> or <c>ip6</c></param>
     /// <param name="suffix">follows each target without affecting the choice</param>
@@ -39,7 +38,7 @@ internal static class Rotation
     {
         if (targets.Count == 1)
             return targets[0] + suffix;
-        var groups = targets.Count < Many ? Groups : GroupsOfMany;
+        var groups = targets.Count < Many ? Groups : LargeGroups;
         var hashes = targets.Select(target => StableHash.Of(target)).ToArray();
         return $"jhash {family} saddr mod {groups} seed {Seed} map " + Map(groups, Highest);
 

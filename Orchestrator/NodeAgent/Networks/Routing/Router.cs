@@ -9,8 +9,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The router's namespace with its two ways out: a pair of interfaces to the host, and a VXLAN device to the other
-/// routers. Whatever a daemon that was killed has left is completed or made anew.
+/// The router's network namespace and its two links: a veth pair to the host, and a VXLAN device to the other routers.
+/// A partial setup left by a killed daemon is completed or recreated.
 /// </summary>
 internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace space)
 {
@@ -18,7 +18,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private const string LinkNeighbor = "169.254.255.255";
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
-    /// <summary>Writes only what differs: some settings do more than they say when they are written.</summary>
+    /// <summary>Writes only changed values, because writing some sysctls has side effects.</summary>
     private static readonly ImmutableArray<string> Set =
     [
         "sh", "-c", """
@@ -37,7 +37,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         """;
 
     /// <summary>
-    /// With <c>tcp_migrate_req</c> who is about to connect to a <see cref="Helper"/> that ends is handed to the next.
+    /// <c>tcp_migrate_req</c> moves pending connections from an exiting <see cref="Helper"/> to its replacement.
     /// </summary>
     private const string RouterSettings = """
         net/ipv4/tcp_migrate_req 1
@@ -64,7 +64,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         .Split('\n').Where(line => line.Contains(':')).Select(line => line[..line.IndexOf(':')].Trim());
 
     /// <exception cref="NetworkException">another daemon has the host's networks</exception>
-    internal async Task<RouterSight> SeeAsync(CancellationToken ct)
+    internal async Task<RouterObservation> ObserveAsync(CancellationToken ct)
     {
         var owner = await OwnerAsync(ct);
         if (!IsOurs(owner))
@@ -80,10 +80,10 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         return new(uplink is not null, uplink is { IsUp: true }, isIncomplete ? "" : link?.Alias);
     }
 
-    /// <summary>Makes it anew, unless it stands; sets all that it needs in both cases.</summary>
-    internal async Task MakeAsync(bool stands, CancellationToken ct)
+    /// <summary>Creates the router unless it exists, and configures it in either case.</summary>
+    internal async Task MakeAsync(bool exists, CancellationToken ct)
     {
-        if (!stands)
+        if (!exists)
         {
             await RemoveAsync(ct);
             await programs.RunAsync("", [.. space.Mounts, "ip", "netns", "add", space.Name], "", ct);
@@ -91,16 +91,16 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
                 settings.HostSpace, Ip, $"link add sn0 type veth peer name up0 netns {space.Path}\n", ct);
         }
         await ConfigureAsync(ct);
-        if (stands && (await InsideAsync(ct)).ContainsKey("vx0"))
+        if (exists && (await InsideAsync(ct)).ContainsKey("vx0"))
             await FrameAddresses.InstallAsync(programs, space.Path, ct);
 
-        // The mark comes last: without it all this is made anew.
-        if (!stands)
+        // The alias is set last: a router without it is incomplete, and is recreated.
+        if (!exists)
             await programs.RunAsync(
                 settings.HostSpace, ["ip", "link", "set", "sn0", "alias", Mark + settings.DataDirectory], "", ct);
     }
 
-    /// <summary>What others may have set otherwise on the host. Changes nothing when all is well.</summary>
+    /// <summary>Restores host settings that were changed externally. Idempotent.</summary>
     internal async Task KeepHostAsync(CancellationToken ct)
     {
         await programs.RunAsync(settings.HostSpace, Set, HostSettings, ct);
@@ -109,10 +109,10 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         await programs.RunAsync(settings.HostSpace, Ip, "link set sn0 up\n" + loopback, ct);
     }
 
-    /// <summary>Makes the way to the other routers; there is none.</summary>
+    /// <summary>Creates the VXLAN device, which must not exist yet.</summary>
     internal async Task MakeLinkAsync(DataLink link, CancellationToken ct)
     {
-        // Its outer side stays where it is made.
+        // The device's UDP socket stays in the namespace in which it is created.
         var device = $"link add vx0 netns {space.Path} address {OverlayAddresses.Mac(link.Self)} mtu {link.Mtu}";
         var local = link.Local is null ? "" : $" local {link.Local}";
         await programs.RunAsync(
@@ -140,7 +140,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal Task EndLinkAsync(CancellationToken ct) =>
         programs.RunAsync(space.Path, ["ip", "link", "del", "vx0"], "", ct);
 
-    /// <summary>Names of the chains that are there, and all that leads to other nodes or is a gateway.</summary>
+    /// <summary>Lists the existing chains, routes to other nodes, and gateway addresses.</summary>
     internal async Task<RouterRemains> RemainsAsync(CancellationToken ct)
     {
         var left = new SortedDictionary<string, LinkEntry>(StringComparer.Ordinal);
@@ -166,15 +166,15 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     /// <returns>whether no other daemon has the host's networks</returns>
     internal async Task<bool> IsFreeAsync(CancellationToken ct) => IsOurs(await OwnerAsync(ct));
 
-    /// <summary>Nothing of it is left; does nothing when there is nothing.</summary>
+    /// <summary>Removes the router, if it exists.</summary>
     internal async Task RemoveAsync(CancellationToken ct)
     {
-        // First, since it goes by itself some time after the namespace of its other end.
+        // Deleted first, because the kernel removes it asynchronously once its peer's namespace is deleted.
         if ((await DevicesAsync(settings.HostSpace, ct)).ContainsKey("sn0"))
             await programs.RunAsync(settings.HostSpace, ["ip", "link", "del", "sn0"], "", ct);
         if (File.Exists(space.Path))
         {
-            // The namespace may live on for a while with whoever is in it; the device would keep its port.
+            // Processes may keep the namespace alive for a while, and the device would keep its port.
             if ((await InsideAsync(ct)).ContainsKey("vx0"))
                 await EndLinkAsync(ct);
             await programs.RunAsync("", [.. space.Mounts, "ip", "netns", "del", space.Name], "", ct);
@@ -205,12 +205,11 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
             """, ct);
         foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
-            await DirectAsync(family, ct);
+            await AddPolicyRulesAsync(family, ct);
     }
 
-    /// <summary>Answers to clients go by their mark, before the router's own addresses: a client may have one of them.
-    /// </summary>
-    private async Task DirectAsync(string family, CancellationToken ct)
+    /// <summary>Routes replies by their mark before the local table: a client may use a router address.</summary>
+    private async Task AddPolicyRulesAsync(string family, CancellationToken ct)
     {
         var rules = (await ReadAsync(["ip", family, "-j", "rule", "show"], ct))
             .Select(rule => rule.GetProperty("priority").GetInt32()).ToHashSet();
@@ -223,14 +222,14 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             await programs.RunAsync(space.Path, ["ip", family, "-batch", "-"], text, ct);
     }
 
-    /// <returns>data directory of the daemon that has the host's networks; null when none has finished them</returns>
+    /// <returns>the data directory of the daemon that owns the router; null if there is no complete router</returns>
     private async Task<string?> OwnerAsync(CancellationToken ct) =>
         (await DevicesAsync(settings.HostSpace, ct)).GetValueOrDefault("sn0")?.Alias is { } alias
             && alias.StartsWith(Mark, StringComparison.Ordinal)
             ? alias[Mark.Length..]
             : null;
 
-    /// <summary>A daemon may have been killed before its namespace was one.</summary>
+    /// <summary>Tolerates a namespace that a killed daemon only partially created.</summary>
     private async Task<Dictionary<string, Device>> InsideAsync(CancellationToken ct)
     {
         try
@@ -266,23 +265,23 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private sealed record Device(string Alias, bool IsUp);
 }
 
-/// <summary>What is there of a router.</summary>
-/// <param name="Stands">with all that was joined to it</param>
+/// <summary>The observed state of a router.</summary>
+/// <param name="Stands">the router exists, with everything that was connected to it</param>
 /// <param name="IsUp">its interface to the host is up</param>
-/// <param name="Link">the <see cref="DataLink"/> that it has, empty for a half made one; null: none</param>
-internal sealed record RouterSight(bool Stands, bool IsUp, string? Link);
+/// <param name="Link">its <see cref="DataLink"/>; empty if incomplete; null if missing</param>
+internal sealed record RouterObservation(bool Stands, bool IsUp, string? Link);
 
-/// <summary>What a router holds of a former daemon.</summary>
+/// <summary>The chains and routes that a previous daemon left in a router.</summary>
 internal sealed record RouterRemains(ImmutableArray<string> Chains, SortedDictionary<string, LinkEntry> Links);
 
-/// <summary>The device that joins the routers of all nodes.</summary>
+/// <summary>The VXLAN device that connects the routers of all nodes.</summary>
 /// <param name="Self">number of this node</param>
-/// <param name="Port">UDP port where it takes frames</param>
-/// <param name="Local">where its packets come from; null: as the host's routes say</param>
-/// <param name="Mtu">longest packet of a task</param>
+/// <param name="Port">the local UDP port</param>
+/// <param name="Local">the source address; null to follow the host's routes</param>
+/// <param name="Mtu">the MTU of tasks</param>
 internal sealed record DataLink(int Self, int Port, IPAddress? Local, int Mtu)
 {
-    /// <summary>Of VXLAN, with the outer addresses.</summary>
+    /// <summary>VXLAN's overhead in bytes, including the outer headers.</summary>
     private const int Overhead4 = 50;
     private const int Overhead6 = 70;
 

@@ -2,19 +2,19 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>What brings the router from one <see cref="RouterState"/> to another. Run in this order.</summary>
+/// <summary>The commands that move the router from one <see cref="RouterState"/> to another, in order.</summary>
 /// <param name="Forwarding">for <c>bridge -batch</c></param>
 /// <param name="Links">for <c>ip -batch</c>: addresses that connections may soon go to</param>
 /// <param name="Rules">for <c>nft -f</c>: one transaction</param>
 /// <param name="Leftovers">for <c>ip -force -batch</c>: what is no longer used; some of it may be gone already</param>
 /// <param name="FormerNetworks">
-/// chains of networks that are not carried any more: they can go when no interface is on them
+/// chains of removed networks, which can be deleted once no interface uses them
 /// </param>
 internal sealed record RouterChange(
     string Forwarding, string Links, string Rules, string Leftovers, ImmutableArray<string> FormerNetworks)
 {
-    /// <summary>A line of a batch gets no longer than this: one that fails is told whole.</summary>
-    private const int ElementsOfALine = 1000;
+    /// <summary>Limits the length of a batch line, because an error message quotes the whole line.</summary>
+    private const int ElementsPerLine = 1000;
 
     internal static RouterChange Between(RouterState before, RouterState after)
     {
@@ -30,13 +30,13 @@ internal sealed record RouterChange(
             rules.Append(End(name));
         return new RouterChange(
             Made(before.Forwarding, after.Forwarding), Made(before.Links, after.Links), rules.ToString(),
-            Undone(before.Links, after.Links), [.. former[true]]);
+            Removed(before.Links, after.Links), [.. former[true]]);
     }
 
-    /// <summary>After a start of the daemon: whatever the router holds, this makes it the state.</summary>
-    /// <param name="found">names of the chains that are there</param>
-    /// <param name="left">what was found of routes and addresses, each with how to undo it</param>
-    internal static RouterChange Anew(
+    /// <summary>A full resync, as after a daemon start: reaches the state whatever the router holds.</summary>
+    /// <param name="found">names of the existing chains</param>
+    /// <param name="left">the existing routes and addresses, each with its removal command</param>
+    internal static RouterChange FromScratch(
         IReadOnlyCollection<string> found, SortedDictionary<string, LinkEntry> left, RouterState after)
     {
         var rules = new StringBuilder(RouterRules.Text());
@@ -48,11 +48,11 @@ internal sealed record RouterChange(
         foreach (var name in found.Where(name => IsOfServices(name) && !after.Chains.ContainsKey(name)))
             rules.Append($"delete chain inet sn {name}\n");
         return new RouterChange(
-            Made([], after.Forwarding), Made([], after.Links), rules.ToString(), Undone(left, after.Links),
+            Made([], after.Forwarding), Made([], after.Links), rules.ToString(), Removed(left, after.Links),
             [.. found.Where(name => IsOfNetwork(name) && !after.Chains.ContainsKey(name))]);
     }
 
-    /// <summary>Removes a chain, for <c>nft -f</c>; refused while something leads there.</summary>
+    /// <summary>Removes a chain, for <c>nft -f</c>. Fails while the chain is referenced.</summary>
     internal static string End(string chain) => $"flush chain inet sn {chain}\ndelete chain inet sn {chain}\n";
 
     private static bool IsOfNetwork(string chain) => chain.StartsWith("net_", StringComparison.Ordinal);
@@ -70,7 +70,7 @@ internal sealed record RouterChange(
     private static void AddElements(StringBuilder text, string verb, IEnumerable<RuleElement> elements)
     {
         foreach (var set in elements.GroupBy(element => element.Set))
-            foreach (var some in set.Chunk(ElementsOfALine))
+            foreach (var some in set.Chunk(ElementsPerLine))
                 text.Append($"{verb} element {set.Key} {{ ")
                     .AppendJoin(", ", some.Select(element => verb == "add" ? $"{element}" : element.Key))
                     .Append(" }\n");
@@ -81,7 +81,7 @@ internal sealed record RouterChange(
             .Where(entry => !before.TryGetValue(entry.Key, out var old) || old != entry.Value)
             .Select(entry => entry.Value.Make + "\n"));
 
-    private static string Undone(
+    private static string Removed(
         SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
         string.Concat(before
             .Where(entry => !after.ContainsKey(entry.Key))

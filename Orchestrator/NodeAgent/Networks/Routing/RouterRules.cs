@@ -4,27 +4,25 @@ using Orchestrator.NodeAgent.Networks.Dns;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The rules of the router that no change of the cluster touches, for <c>nft -f</c>. They may be said again at any
-/// time: what is in sets and maps stays.
+/// The router's static rules, for <c>nft -f</c>. They can be reapplied at any time: sets and maps keep their elements.
 /// </summary>
 /// <remarks>
-/// <para>Marks of a connection: 1 to 0xffff the node that a client came through, 0x10000 a client that came in here,
-/// 0x40000 what a task has outside, 0 all else. Marks of a packet: 0x10000 from a client here, 0x20000 to go up to the
-/// host, 1 to 0xffff to go back to that node. So an answer finds its way whatever address the client has.</para>
+/// <para>Connection marks: 1 to 0xffff is the node through which a client entered, 0x10000 a client that entered here,
+/// 0x40000 a task's outbound connection, 0 all others. Packet marks: 0x10000 from a client that entered here, 0x20000
+/// to the host, 1 to 0xffff back to that node. A reply thus takes the right path for any client address.</para>
 /// <para>A task may call a published port at a node's cluster address, although the called task's node has no route to
 /// it. The packet mark 0x80000 gives such a call the source <see cref="OverlayAddresses.CallerMac"/>. The receiving
 /// router marks the connection with 0x80000 plus the node's number, and sends replies to that node.</para>
-/// <para>What would go up to the host without the mark 0x20000 is for an address that nobody has: of a former task,
-/// or a virtual one without tasks. It is refused at once, and established connections end. The chain <c>stray</c>
+/// <para>A packet to the host without the mark 0x20000 is for an unused address: a former task's, or a virtual IP
+/// without tasks. It is rejected at once, which also ends established connections. The chain <c>stray</c>
 /// does the same for the proxy's connections. The proxy's listeners accept only what a rule has translated.</para>
-/// <para>A node whose daemon has been away for long sends clients from outside to tasks that are gone: the node that
-/// had them gives such a client another task of its own.</para>
-/// <para>A client may use one port of its own for connections to several nodes, which a task would see as one: it keeps
-/// its address there. So each node that clients come through has a zone, that is a table of connections, of its own,
-/// and what would be the same in the task's direction gets another port of the client.</para>
-/// <para>A packet that comes late or out of its window belongs to no connection for the kernel (<c>invalid</c>), so its
-/// addresses stay untranslated, and its receiver would answer a stranger's packet with a reset, which ends the very
-/// connection. It is dropped: what was in it is sent again.</para>
+/// <para>A node whose daemon has been down for long sends external clients to tasks that no longer exist. The node that
+/// ran those tasks redirects such a client to another local task.</para>
+/// <para>A client may use the same source port for connections to several nodes. Its address is preserved, so a task
+/// would see them as one connection. Each entry node therefore has its own conntrack zone, and a connection that would
+/// collide in the task's direction gets another source port.</para>
+/// <para>Conntrack marks a late or out-of-window packet as <c>invalid</c> and does not translate it. Its receiver would
+/// respond with a reset, which would end the real connection. Such a packet is dropped, and retransmitted.</para>
 /// <para>The router forwards a packet from the host on its last hop, so a task gets what a plain container would get.
 /// A cloud's metadata service sends its tokens with a hop limit of 2.</para>
 /// </remarks>
@@ -42,7 +40,7 @@ internal static class RouterRules
     /// <summary>The mark of a connection that is refused although its server still has a route.</summary>
     internal const uint ResetMark = 0x100000;
 
-    /// <summary>Sets and maps of which <see cref="RouterState"/> says all that is in them.</summary>
+    /// <summary>The sets and maps whose content <see cref="RouterState"/> fully defines.</summary>
     internal static readonly ImmutableArray<RuleSet> Sets =
     [
         new("set", "inet sn nodes4", "type ipv4_addr;"),
@@ -59,8 +57,8 @@ internal static class RouterRules
     ];
 
     /// <summary>
-    /// What <see cref="Connector"/> fills, by the interfaces that are there; and <see cref="DnsServers"/>, which an
-    /// engine asks from inside the containers that are no tasks: our names stand in for them.
+    /// The sets that <see cref="Connector"/> fills from the existing interfaces, and the <see cref="DnsServers"/>. The
+    /// engine queries those servers from inside standalone containers, and the queries are redirected to cluster DNS.
     /// </summary>
     private const string Attached = """
         add set inet sn own4 { type ifname . ipv4_addr; }
@@ -73,8 +71,8 @@ internal static class RouterRules
         """;
 
     /// <summary>
-    /// While there are no ways to other nodes, who is sent there waits, and is not refused as above: until the rules
-    /// are said again.
+    /// While the link to other nodes is missing, drops their traffic instead of rejecting it, so that clients retry.
+    /// Reapplying the rules removes this one.
     /// </summary>
     internal const string Patience = "insert rule inet sn gone oifname \"up0\" meta mark != 0x20000 drop\n";
 

@@ -7,8 +7,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>What the router's kernel holds for the cluster as it is: equal texts need no change.</summary>
-/// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one a line</param>
+/// <summary>The router's kernel state for a cluster view, as text. Equal text needs no change.</summary>
+/// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
 /// <param name="Elements">of <see cref="RouterRules.Sets"/></param>
 /// <param name="Links">for <c>ip -batch</c>: routes, neighbours, gateways</param>
 /// <param name="Forwarding">for <c>bridge -batch</c>: where frames for other routers go</param>
@@ -22,8 +22,8 @@ internal sealed record RouterState(
         new(StringComparer.Ordinal), new(RuleElement.Order), new(StringComparer.Ordinal), new(StringComparer.Ordinal));
 
     /// <param name="networks">those that tasks of this node are on</param>
-    /// <param name="published">ports of the host's own that lead to tasks of this node</param>
-    /// <param name="hasIpv6">the kernel takes ways over IPv6</param>
+    /// <param name="published">host ports that are forwarded to this node's tasks</param>
+    /// <param name="hasIpv6">the kernel supports IPv6 routes</param>
     /// <param name="mesh">null if no connection goes through the mesh</param>
     internal static RouterState Of(
         NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
@@ -61,14 +61,14 @@ internal sealed record RouterState(
                 state.AddFormer(former, serving[former.Key].Where(task => task.Node == view.Self), view.Self);
         foreach (var port in published)
             state.AddLocal(port);
-        foreach (var way in state.Links.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
-            state.Links.Remove(way);
+        foreach (var routeKey in state.Links.Keys.Where(key => !hasIpv6 && key.Contains(':')).ToArray())
+            state.Links.Remove(routeKey);
         return state;
     }
 
     /// <summary>
-    /// Keeps the routes to tasks that are gone from a node that still has others. That node redirects clients of a
-    /// stopping task, and their connections go on using its address.
+    /// Keeps the routes to removed tasks of a node that still has other tasks. That node redirects the clients of a
+    /// stopping task, and their connections keep using its address.
     /// </summary>
     /// <returns>the addresses of the kept routes</returns>
     internal HashSet<IPAddress> KeepFormerRoutes(SortedDictionary<string, LinkEntry> before)
@@ -113,8 +113,8 @@ internal sealed record RouterState(
             if (!network.Ingress && IPNetwork.TryParse(text, out var subnet))
                 rules.Add($"{Protocol(subnet.BaseAddress)} daddr {subnet} accept");
 
-        // What is not of the task's own networks goes outside, even if another network has that address: so networks
-        // are apart and yet hide nothing.
+        // Other destinations are external, even if another network uses that address. This isolates the networks
+        // without shadowing external addresses.
         rules.Add(network.Internal
             ? "reject with icmpx admin-prohibited"
             : $"ct mark set 0x{RouterRules.OutboundMark:x} meta mark set 0x20000 accept");
@@ -132,7 +132,7 @@ internal sealed record RouterState(
                 var hop = Family(address) == 4 ? OverlayAddresses.Hop4(task.Node) : OverlayAddresses.Hop6(task.Node);
                 var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
 
-                // The way is named: the address may have an interface here by the time that this one goes.
+                // The delete names the next hop, because a local interface may have the address by then.
                 Links[$"route {address}"] = new LinkEntry($"route replace {route} onlink", $"route del {route}", hop);
             }
     }
@@ -152,7 +152,7 @@ internal sealed record RouterState(
                     .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasSocketMatch)));
                 Chains[chain] = own.Length == 0 ? diverted : diverted + Dnat("", Protocol(address), service.BySource
                     ? Rotation.BySource(own, Protocol(address))
-                    : Rotation.InTurn(own, $"{self} {chain}"));
+                    : Rotation.RoundRobin(own, $"{self} {chain}"));
                 Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
             }
     }
@@ -228,8 +228,8 @@ internal sealed record RouterState(
     }
 
     /// <summary>
-    /// Where tasks of this node got what came to published ports, and get nothing new any more; each with who had it
-    /// last.
+    /// The addresses at which local tasks received published ports but accept no new connections, each with the
+    /// service that had it last.
     /// </summary>
     private static Dictionary<IPAddress, ServiceId> FormerEntries(NetworkView view)
     {
@@ -256,7 +256,7 @@ internal sealed record RouterState(
         {
             var chain = $"former_{former.Key}_{targets.Key}";
             Chains[chain] = Dnat("", Protocol(targets.First()),
-                Rotation.InTurn([.. targets.Select(target => $"{target}")], $"{self} {chain}"));
+                Rotation.RoundRobin([.. targets.Select(target => $"{target}")], $"{self} {chain}"));
             foreach (var address in former.Where(address => Family(address) == targets.Key))
                 Elements.Add(new RuleElement($"inet sn former{targets.Key}", $"{address}", $"goto {chain}"));
         }
@@ -280,7 +280,7 @@ internal sealed record RouterState(
         string[] targets, int family, string protocol, bool bySource, string node)
     {
         var ip = family == 4 ? "ip" : "ip6";
-        var to = bySource ? Rotation.BySource(targets, ip) : Rotation.InTurn(targets, node);
+        var to = bySource ? Rotation.BySource(targets, ip) : Rotation.RoundRobin(targets, node);
         if (targets.Length == 1)
             to = Rotation.OnlyEndpoint(to);
         return Dnat($"meta nfproto {(family == 4 ? "ipv4" : "ipv6")} meta l4proto {protocol} ", ip, to);
@@ -293,7 +293,7 @@ internal sealed record RouterState(
     /// <param name="match">empty, or conditions with a trailing space</param>
     internal static string Dnat(string match, string ip, string to) => $"{match}dnat {ip} to {to}\n{match}drop";
 
-    /// <summary>A task that was made before its service changed may listen elsewhere, or not at all.</summary>
+    /// <summary>A task from before a service update may listen on another port, or not at all.</summary>
     private static uint TargetOf(RoutedTask task, PortConfig port) => (task.Ports.FirstOrDefault(
         own => own.Protocol == port.Protocol && own.Published == port.Published) ?? port).Target;
 
@@ -301,7 +301,7 @@ internal sealed record RouterState(
     private static IPAddress[] Targets(IEnumerable<RoutedTask> tasks, NetworkId network) =>
         [.. tasks.SelectMany(task => task.Addresses).Where(address => address.Network == network).SelectMany(Both)];
 
-    /// <summary>Where it gets what comes to published ports.</summary>
+    /// <summary>The addresses at which the task receives traffic from published ports.</summary>
     private static IEnumerable<IPAddress> EntriesOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(Both);
 
     private static IEnumerable<IPAddress> Both(NetworkAddress address) =>
@@ -326,7 +326,7 @@ internal readonly record struct RuleElement(string Set, string Key, string Value
     public override string ToString() => Value.Length == 0 ? Key : $"{Key} : {Value}";
 }
 
-/// <summary>How something that <c>ip</c> or <c>bridge</c> makes comes and goes.</summary>
-/// <param name="Make">may be said again; empty when nobody knows how it was made</param>
+/// <summary>The <c>ip</c> or <c>bridge</c> commands that create and remove an entry.</summary>
+/// <param name="Make">idempotent; empty for an entry that was found in the kernel</param>
 /// <param name="Hop">the next hop of a route to a task; empty for anything else</param>
 internal readonly record struct LinkEntry(string Make, string Undo, string Hop = "");

@@ -5,9 +5,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>
-/// The host's end of the encrypted ways to other nodes. Its key is made here and never leaves the host.
-/// </summary>
+/// <summary>The host's WireGuard tunnel to other nodes. Its private key never leaves the host.</summary>
 internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings settings)
 {
     private const string RoutingTable = "29550";
@@ -39,10 +37,10 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         return (await programs.RunAsync("", ["wg", "pubkey"], ReadKey(), ct)).Trim();
     }
 
-    /// <summary>Fits it to the nodes that there are.</summary>
+    /// <summary>Configures the tunnel for the current nodes.</summary>
     /// <param name="local">this node's address for the traffic between nodes</param>
-    /// <param name="mtu">longest packet that leaves the host as one</param>
-    /// <param name="devices">that the host has</param>
+    /// <param name="mtu">the underlay MTU</param>
+    /// <param name="devices">the host's devices</param>
     internal async Task ApplyAsync(
         NetworkView view, IPAddress local, int mtu, ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
@@ -55,7 +53,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             return;
         }
         if (existing is null)
-            await MakeAsync(ct);
+            await CreateAsync(ct);
         var configuration = DataPlan.Configuration(view, ReadKey().Trim());
         await programs.RunAsync(
             settings.HostSpace, ["wg", "syncconf", settings.TunnelDevice, "/dev/stdin"], configuration, ct);
@@ -75,7 +73,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             settings.HostSpace, Nft, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
         _legacy = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
 
-        // What comes out of it has the nodes' addresses, which other devices lead to.
+        // Loose mode: decrypted packets have the nodes' addresses, which are routed through other devices.
         await programs.RunAsync(
             settings.HostSpace, ["sh", "-c", "echo 2 >\"/proc/sys/net/ipv4/conf/$0/rp_filter\"", settings.TunnelDevice],
             "", ct);
@@ -93,7 +91,6 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         _legacy = null;
     }
 
-    /// <param name="devices">that the host has</param>
     internal async Task RemoveAsync(ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
         if (devices.Any(device => device.Name == settings.TunnelDevice))
@@ -118,7 +115,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         settings.HostSpace, ["ip", family == AddressFamily.InterNetwork ? "-4" : "-6", "-batch", "-"], commands + "\n",
         ct);
 
-    private async Task MakeAsync(CancellationToken ct)
+    private async Task CreateAsync(CancellationToken ct)
     {
         if (settings.WireGuardProgram.Length == 0)
             await programs.RunAsync(
@@ -132,7 +129,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
                 ], "", ct);
     }
 
-    /// <summary>Asked in a namespace that ends with the command.</summary>
+    /// <summary>Tests for support in a temporary namespace.</summary>
     private async Task<bool> HasWireGuardAsync(CancellationToken ct)
     {
         if (settings.WireGuardProgram.Length > 0)

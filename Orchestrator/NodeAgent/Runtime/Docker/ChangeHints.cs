@@ -2,17 +2,15 @@ using System.Threading.Channels;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Changed containers that nobody has looked at yet: each once, and all of them as one when there are too many.
-/// </summary>
+/// <summary>A deduplicated queue of changed containers. If there are too many, it requests a full resync.</summary>
 internal sealed class ChangeHints
 {
-    /// <summary>From here on looking at all of them is cheaper.</summary>
+    /// <summary>Above this count, a full resync is cheaper.</summary>
     private const int MaxContainers = 1000;
 
     private readonly Lock _lock = new();
 
-    /// <summary>Holds at most one token, "there is something"; writing another one is not needed.</summary>
+    /// <summary>Holds at most one item, which signals pending changes.</summary>
     private readonly Channel<bool> _signal = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
 
@@ -38,7 +36,7 @@ internal sealed class ChangeHints
         _signal.Writer.TryWrite(true);
     }
 
-    /// <summary>Waits until there is something, and takes it all.</summary>
+    /// <summary>Waits for changes, and takes all of them.</summary>
     public async Task<IReadOnlyCollection<RuntimeEvent>> TakeAsync(CancellationToken ct)
     {
         await _signal.Reader.ReadAsync(ct);

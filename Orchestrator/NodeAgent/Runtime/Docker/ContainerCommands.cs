@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
 {
     /// <inheritdoc cref="IContainerRuntime.ExecuteAsync"/>
-    public async Task<CommandEnd> RunAsync(
+    public async Task<ExecResult> RunAsync(
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         var wanted = new Engine.ContainerExecCreateParameters
@@ -23,20 +23,20 @@ internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
         var hasEnded = await ReadAsync(stream, output, limit, ct);
         var seen = await client.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(id, token), ct);
         if (hasEnded && !seen.Running)
-            return new CommandEnd((int?)seen.ExitCode, output.Text);
-        // The engine ends no command, and those that hang would fill the container.
+            return new ExecResult((int?)seen.ExitCode, output.Text);
+        // The engine cannot stop an exec, and hung commands would accumulate in the container.
         if (DockerTaskAccess.ProcessOf(containerId, (int)seen.Pid) is { } leader)
             await new CommandProcess(leader).KillChildrenFirstAsync(time);
-        return new CommandEnd(null, output.Text);
+        return new ExecResult(null, output.Text);
     }
 
-    /// <summary>The package's stream does not heed the token of a read: closing it ends that.</summary>
-    /// <returns>false when it takes too long</returns>
+    /// <summary>Docker.DotNet's stream ignores a read's cancellation token, so it is closed instead.</summary>
+    /// <returns>false on timeout</returns>
     private async Task<bool> ReadAsync(
         MultiplexedStream stream, OutputTail output, TimeSpan limit, CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        using var timer = new CancellationTokenSource(limit, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         await using var closing = either.Token.Register(stream.Dispose);
         var buffer = new byte[4096];
         try

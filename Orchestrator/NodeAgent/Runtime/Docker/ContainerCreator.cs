@@ -5,17 +5,15 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Makes a task's container, or finds the one that was made before. One call when the image is there.
-/// </summary>
+/// <summary>Creates a task's container, or adopts an existing one. One engine call if the image is present.</summary>
 internal sealed partial class ContainerCreator(
     EngineClient client, ClusterId cluster, TimeProvider time, ILogger log, ImageStore? images)
 {
     /// <summary>What an engine adds to the name of a plugin that was given without a tag.</summary>
     private const string PluginTag = ":latest";
 
-    /// <summary>A busy disk or a volume plugin may take its time.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(50);
+    /// <summary>A busy disk or a volume plugin may be slow.</summary>
+    private static readonly TimeSpan CreateTimeout = TimeSpan.FromSeconds(50);
 
     private readonly ImageSupply _images = new(client, time, images);
     private readonly SharedContainers _sources = new(client, cluster);
@@ -41,7 +39,7 @@ internal sealed partial class ContainerCreator(
         await _volumes.RequireAsync(task, ct); // before the pull, because a waiting task retries often
         if (!task.Shared.IsEmpty)
         {
-            // Whoever waits for what it shares comes often: it may get its image now, but asks for a newer one later.
+            // A task that waits for a shared container retries often: pull a missing image now, but refresh it later.
             await _images.FetchAsync(task, ct);
             await _sources.FindAsync(task.Shared, ct);
         }
@@ -79,7 +77,7 @@ internal sealed partial class ContainerCreator(
                 Subpaths.Release(id);
     }
 
-    /// <summary>Engines have many ways to say that what a container shares has just gone.</summary>
+    /// <summary>Engines report a just-removed shared container with various errors, so it is looked up again.</summary>
     private async Task<string> CreateSharingAsync(
         RuntimeTask task, CreateContainerParameters body, IReadOnlyList<SharedContainer> sources, CancellationToken ct)
     {
@@ -127,41 +125,41 @@ internal sealed partial class ContainerCreator(
     {
         await Logs.ApplyAsync(body, ct);
         var created = await client.AskAsync(
-            (docker, token) => docker.Containers.CreateContainerAsync(body, token), Patience, ct);
+            (docker, token) => docker.Containers.CreateContainerAsync(body, token), CreateTimeout, ct);
         foreach (var warning in created.Warnings ?? [])
             LogWarning(body.Name!, warning);
         return created.ID;
     }
 
     /// <summary>
-    /// The name holds the task's id, so what has it is this very task's container, or none of ours. Where nothing has
-    /// it, something else than the name stood in the way.
+    /// Handles a create conflict. The name contains the task's ID, so a container with that name is either this task's
+    /// or a foreign one. If there is no such container, the conflict had another cause.
     /// </summary>
     private async Task<string> AdoptAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
     {
-        if (await client.FindContainerAsync(task.Name, ct) is not { } there)
+        if (await client.FindContainerAsync(task.Name, ct) is not { } existing)
         {
             await RequireVolumesAsync(task, conflict, ct);
             throw new RuntimeException(
                 RuntimeFailure.Unavailable, $"container {task.Name} is being removed: {conflict.Message}");
         }
-        if (ObservationReader.Read(there, cluster) is { } found && found.TaskId == task.TaskId)
+        if (ObservationReader.Read(existing, cluster) is { } found && found.TaskId == task.TaskId)
             return found.ContainerId;
         throw new RuntimeException(
             RuntimeFailure.Rejected,
-            $"the name {task.Name} is in use by a container that does not belong to this cluster (id {there.ID}): "
+            $"the name {task.Name} is in use by a container that does not belong to this cluster (id {existing.ID}): "
             + "remove or rename that container");
     }
 
-    /// <exception cref="RuntimeException">Rejected: a volume of that name is there, and is another driver's</exception>
+    /// <exception cref="RuntimeException">Rejected: a volume of that name exists with another driver</exception>
     private async Task RequireVolumesAsync(RuntimeTask task, RuntimeException conflict, CancellationToken ct)
     {
         var mounts = task.Container.Mounts.RemoveAll(mount => mount.Volume?.Driver is not { Name.Length: > 0 });
         if (mounts.IsEmpty)
             return;
-        var there = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
+        var existing = await client.AskAsync((docker, token) => docker.Volumes.ListAsync(token), ct);
         foreach (var (mount, volume) in mounts.Join(
-            there.Volumes ?? [], mount => mount.Source, volume => volume.Name, (mount, volume) => (mount, volume)))
+            existing.Volumes ?? [], mount => mount.Source, volume => volume.Name, (mount, volume) => (mount, volume)))
         {
             var wanted = mount.Volume!.Driver!.Name;
             if (volume.Driver != wanted && volume.Driver != wanted + PluginTag)

@@ -2,7 +2,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Labels that tell whose container it is. They win over the user's.</summary>
+/// <summary>The labels that identify a container's owner. They override the user's labels.</summary>
 internal static class ContainerLabels
 {
     private const string Docker = "com.docker.swarm.";
@@ -46,7 +46,7 @@ internal static class ContainerLabels
     public static string MemberOf(IDictionary<string, string>? labels, TaskId task) =>
         Find(labels, LabelNames.Member)?.Split('/') is [var owner, var name] && owner == task.Value ? name : "";
 
-    /// <summary>Containers of earlier versions, and those that are not tasks, count as the default one's.</summary>
+    /// <summary>Containers of earlier versions and standalone containers belong to the default namespace.</summary>
     public static string NamespaceOf(IDictionary<string, string>? labels) =>
         Find(labels, LabelNames.Namespace) ?? Namespaces.Default;
 

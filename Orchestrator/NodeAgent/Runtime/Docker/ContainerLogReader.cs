@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>A container's log over a connection of its own, closed as soon as nobody reads on.</summary>
+/// <summary>Reads a container's log over a dedicated connection, which closes when the reader stops.</summary>
 internal sealed class ContainerLogReader(EngineClient client)
 {
     private const int StreamKinds = (int)LogStream.System + 1;

@@ -3,12 +3,10 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// A task as the body of a create request (pure). Empty and 0 mean: as the image or the engine says.
-/// </summary>
+/// <summary>Maps a task to a create request. Pure. Empty and 0 select the image's or the engine's default.</summary>
 internal static class ContainerMapper
 {
-    /// <summary>From here on a container is created with all of its networks.</summary>
+    /// <summary>From this API version on, a container can be created with several networks.</summary>
     private static readonly Version ManyNetworksApi = new(1, 44);
 
     private const string ResolverPath = "/etc/resolv.conf";
@@ -43,8 +41,8 @@ internal static class ContainerMapper
     }
 
     /// <summary>Adds the networks that the task joins.</summary>
-    /// <param name="names">what the engine calls them</param>
-    /// <returns>those that this engine takes only after the container's creation</returns>
+    /// <param name="names">the networks' names in the engine</param>
+    /// <returns>the networks that this engine can connect only after the container is created</returns>
     public static Dictionary<string, Engine.EndpointSettings> Join(
         Engine.CreateContainerParameters body,
         ImmutableArray<RuntimeNetwork> networks,
@@ -76,13 +74,13 @@ internal static class ContainerMapper
             options = options.SetItem(LabelNames.AttachOption, network.Attachment);
         return new Engine.EndpointSettings
         {
-            // On a network of our own driver, names are not the engine's: it would answer with one host's tasks only.
+            // No engine aliases on swarmnet's own networks: the engine's DNS would return only this host's tasks.
             Aliases = OrNull(network.ForeignDriver.Length > 0 ? network.Aliases : []),
             DriverOpts = options,
         };
     }
 
-    /// <summary>Adds what the container shares of others.</summary>
+    /// <summary>Adds the network and volumes that the container shares with other containers.</summary>
     public static void Share(Engine.HostConfig host, IReadOnlyList<SharedContainer> sources)
     {
         foreach (var (dependency, container, mounts) in sources)
@@ -97,7 +95,7 @@ internal static class ContainerMapper
         }
     }
 
-    /// <summary>Each by itself; not the file of name servers, which only the other's networks lead to.</summary>
+    /// <summary>Individual binds, without resolv.conf, whose servers only the source container can reach.</summary>
     private static IEnumerable<string> Volumes(IList<Engine.MountPoint> mounts, bool readOnly) =>
         from mount in mounts
         where !IsResolver(mount) && mount.Destination != ServiceAccountFolder.MountPoint
@@ -107,7 +105,7 @@ internal static class ContainerMapper
 
     private static bool IsResolver(Engine.MountPoint mount) => mount.Destination == ResolverPath;
 
-    /// <summary>It has the networks, ports and name servers of another one.</summary>
+    /// <summary>Whether the task uses another container's networks, ports and name servers.</summary>
     public static bool SharesNetwork(RuntimeTask task) => task.Shared.Any(source => source.Dependency.Network);
 
     /// <summary>The engine counts grace in seconds; never shorten it.</summary>
@@ -178,8 +176,8 @@ internal static class ContainerMapper
     };
 
     /// <summary>
-    /// Mounted, it goes past the engine's own resolver. <c>z</c> lets containers read it where SELinux guards files. A
-    /// user's own file there stays.
+    /// The mounted file bypasses the engine's resolver. <c>z</c> makes it readable under SELinux. A user's own mount at
+    /// that path takes precedence.
     /// </summary>
     private static ImmutableArray<string> Resolver(RuntimeTask task) =>
         task.ResolverFile.Length == 0 || task.Container.Mounts.Any(mount => mount.Target == ResolverPath)

@@ -9,14 +9,14 @@ public sealed record DockerEndpoint
 
     private const string Scheme = "unix://";
 
-    /// <summary>What fits into the kernel's socket address, without the closing zero.</summary>
+    /// <summary>The kernel's limit for a socket path, without the terminating zero.</summary>
     private const int MaxPathBytes = 107;
 
     private DockerEndpoint(string path) => Path = path;
 
     public string Path { get; }
 
-    /// <exception cref="FormatException">fit for a user to read</exception>
+    /// <exception cref="FormatException">with a message for the user</exception>
     public static DockerEndpoint Parse(string text)
     {
         var path = text.StartsWith(Scheme, StringComparison.Ordinal) ? text[Scheme.Length..] : "";

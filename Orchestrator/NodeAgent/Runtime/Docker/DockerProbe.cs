@@ -1,11 +1,11 @@
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Whether an engine can be used, and if not, why, in words for a user.</summary>
+/// <summary>Whether a Docker engine is usable, with a reason for the user.</summary>
 public readonly record struct DockerProbe(bool Usable, string Reason)
 {
     /// <summary>
-    /// The answer decides for good which runtime a host has, and an engine that has just started asks its own programs
-    /// for their versions first.
+    /// Long, because the result permanently selects the host's runtime, and an engine that has just started first
+    /// queries the versions of its components.
     /// </summary>
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(20);
 

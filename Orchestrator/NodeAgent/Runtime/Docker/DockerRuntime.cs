@@ -8,8 +8,8 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Tasks as containers of a Docker engine. Creating and starting one costs one call each when its image is there.
-/// A container without this cluster's label does not exist for it, whatever id a caller names.
+/// Runs tasks as Docker containers. Create and start take one engine call each if the image is present. Containers
+/// without this cluster's label are treated as missing, whatever ID a caller passes.
 /// </summary>
 /// <param name="client">disposed with the runtime</param>
 /// <param name="images">null: images are neither tracked nor pushed</param>
@@ -19,21 +19,20 @@ public sealed class DockerRuntime(
 {
     internal const string KindName = "docker";
 
-    /// <summary>How many containers are looked at side by side.</summary>
-    private const int InspectsAtOnce = 8;
+    private const int MaxInspects = 8;
 
-    /// <summary>Leaves time for the ping, within what callers wait for a description.</summary>
-    private static readonly TimeSpan DescribePatience = TimeSpan.FromSeconds(3);
+    /// <summary>Leaves time for the ping within the callers' timeout for a description.</summary>
+    private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan ImagesPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ImagesTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>An engine waits 15 s for an unreachable volume plugin; the rest of a description must not.</summary>
     private static readonly TimeSpan VolumesTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan ImagesInterval = TimeSpan.FromMinutes(5);
 
-    /// <summary>Beyond a quick call: starting and removing run hooks, and wait for disks and cgroups.</summary>
-    private static readonly TimeSpan ChangePatience = TimeSpan.FromSeconds(50);
+    /// <summary>Extra time for starting and removing, which run hooks and wait for disks and cgroups.</summary>
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(50);
 
     private readonly ContainerCreator _creator = new(client, cluster, time, log, images);
     private readonly PodCreator _pods = new(client);
@@ -61,18 +60,18 @@ public sealed class DockerRuntime(
     public IEngineAttachments Attachments { get; } = new EngineAttachments(client, cluster, log);
 
     /// <summary>
-    /// An engine that looks up the name of an unreachable registry keeps this question waiting for as long, but does
-    /// all the rest: where it still answers a ping, it is as it was.
+    /// A DNS lookup for an unreachable registry blocks the engine's info call, but not its other calls. So if the
+    /// engine still responds to a ping, the previous description is returned.
     /// </summary>
     public async Task<NodeDescription> DescribeAsync(CancellationToken ct)
     {
         if (_described is not { } known)
-            return _described = await LookAsync(ct);
-        using var patience = new CancellationTokenSource(DescribePatience, time);
+            return _described = await ReadDescriptionAsync(ct);
+        using var patience = new CancellationTokenSource(DescribeTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
         try
         {
-            return _described = await LookAsync(either.Token);
+            return _described = await ReadDescriptionAsync(either.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -115,10 +114,10 @@ public sealed class DockerRuntime(
         }
         catch (RuntimeException e) when (e.Failure != RuntimeFailure.Unavailable)
         {
-            var there = await FindAsync(containerId, ct);
-            if (there is null or { State.Status: "removing" or "dead" })
+            var existing = await FindAsync(containerId, ct);
+            if (existing is null or { State.Status: "removing" or "dead" })
                 throw Missing(containerId);
-            if (!await new StartRefusals(client, _creator.Networks).MendAsync(there, e, ct))
+            if (!await new StartFailureDiagnosis(client, _creator.Networks).MendAsync(existing, e, ct))
                 throw;
             await StartNowAsync(containerId, ct);
         }
@@ -130,12 +129,12 @@ public sealed class DockerRuntime(
             return;
         var seconds = ContainerMapper.WholeSeconds(grace);
         var stop = new Engine.ContainerStopParameters { WaitBeforeKillSeconds = (uint)seconds };
-        // The package leaves out a 0, and the engine would wait as long as the container says.
+        // Docker.DotNet omits a 0, and the engine would then use the container's own stop timeout.
         await EndAsync(
             (docker, token) => seconds == 0
                 ? KillAsync(docker, containerId, token)
                 : docker.Containers.StopContainerAsync(containerId, stop, token),
-            ChangePatience + TimeSpan.FromSeconds(seconds),
+            ChangeTimeout + TimeSpan.FromSeconds(seconds),
             ct);
     }
 
@@ -145,13 +144,13 @@ public sealed class DockerRuntime(
             return;
         var whole = new Engine.ContainerRemoveParameters { Force = true, RemoveVolumes = true };
         await EndAsync(
-            (docker, token) => docker.Containers.RemoveContainerAsync(containerId, whole, token), ChangePatience, ct);
+            (docker, token) => docker.Containers.RemoveContainerAsync(containerId, whole, token), ChangeTimeout, ct);
         _owned.Remove(containerId);
         _creator.Subpaths.Release(containerId);
         await _creator.Networks.ReleaseAsync(ct);
     }
 
-    public async Task<CommandEnd> ExecuteAsync(
+    public async Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         await RequireOwnedAsync(containerId, ct);
@@ -162,8 +161,8 @@ public sealed class DockerRuntime(
         await FindAsync(containerId, ct) is { } found ? ObservationReader.Read(found, cluster) : null;
 
     /// <remarks>
-    /// One call, which the engine answers from memory even when a container of it is stuck; those that do not run are
-    /// then looked at, for the exit code. Process id and times of a running one are not told: inspect it for them.
+    /// One list call, which the engine serves from memory even if a container is stuck. Stopped containers are then
+    /// inspected for their exit code. Running ones lack their PID and times: inspect them to get those.
     /// </remarks>
     public async Task<IReadOnlyList<ContainerObservation>> ListAsync(CancellationToken ct)
     {
@@ -173,7 +172,7 @@ public sealed class DockerRuntime(
         _owned.Replace(listed.Select(container => container.ContainerId));
         await _creator.ReleaseLostSubpathsAsync(containers.Select(container => container.ID), ct);
         await Parallel.ForAsync(
-            0, listed.Length, new ParallelOptions { MaxDegreeOfParallelism = InspectsAtOnce, CancellationToken = ct },
+            0, listed.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxInspects, CancellationToken = ct },
             async (i, token) =>
             {
                 if (listed[i].State != ContainerState.Running)
@@ -236,9 +235,9 @@ public sealed class DockerRuntime(
         await RequireOwnedAsync(containerId, ct);
         var once = new Engine.ContainerStatsParameters { Stream = false, OneShot = true };
         var reading = new Engine.ContainerStatsResponse();
-        var heard = new Listener<Engine.ContainerStatsResponse>(said => reading = said);
+        var listener = new Listener<Engine.ContainerStatsResponse>(stats => reading = stats);
         await client.AskAsync(
-            (docker, token) => docker.Containers.GetContainerStatsAsync(containerId, once, heard, token), ct);
+            (docker, token) => docker.Containers.GetContainerStatsAsync(containerId, once, listener, token), ct);
         if (_hostMemory == 0)
             await InfoAsync(ct);
         return StatsReader.Read(reading, _hostMemory);
@@ -270,7 +269,7 @@ public sealed class DockerRuntime(
         return ValueTask.CompletedTask;
     }
 
-    private async Task<NodeDescription> LookAsync(CancellationToken ct)
+    private async Task<NodeDescription> ReadDescriptionAsync(CancellationToken ct)
     {
         await ReadVolumesAsync(ct);
         var description = InfoReader.Read(await InfoAsync(ct));
@@ -298,8 +297,8 @@ public sealed class DockerRuntime(
     }
 
     /// <summary>
-    /// Seldom asked for: every change of them is a change of the node for all managers. An engine that cannot tell
-    /// them now may still run tasks.
+    /// Refreshed rarely, because each change updates the node on all managers. Failures are ignored: the engine may
+    /// still be able to run tasks.
     /// </summary>
     private async Task<ImmutableArray<string>> ImagesAsync(CancellationToken ct)
     {
@@ -312,13 +311,13 @@ public sealed class DockerRuntime(
         }
         catch (RuntimeException)
         {
-            // As they were.
+            // Keep the previous list.
         }
         return _images;
     }
 
     private Task<IList<Engine.ImagesListResponse>> ListImagesAsync(CancellationToken ct) =>
-        client.AskAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesPatience, ct);
+        client.AskAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), ImagesTimeout, ct);
 
     private async Task<Engine.SystemInfoResponse> InfoAsync(CancellationToken ct)
     {
@@ -346,11 +345,11 @@ public sealed class DockerRuntime(
         try
         {
             await client.AskAsync(
-                (docker, token) => docker.Containers.StartContainerAsync(containerId, null, token), ChangePatience, ct);
+                (docker, token) => docker.Containers.StartContainerAsync(containerId, null, token), ChangeTimeout, ct);
         }
         catch (RuntimeException e) when (e.Failure == RuntimeFailure.NotFound)
         {
-            // Not always the container: a network of it, or a driver.
+            // The missing object may be a network or a driver, rather than the container.
             throw new RuntimeException(RuntimeFailure.NotYet, e.Message, e.InnerException);
         }
     }
@@ -363,13 +362,11 @@ public sealed class DockerRuntime(
         }
         catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Conflict)
         {
-            // It does not run.
+            // The container is not running.
         }
     }
 
-    /// <summary>
-    /// Stops or removes: done when there is nothing, and anything else than done is worth another attempt.
-    /// </summary>
+    /// <summary>Runs a stop or remove call. A missing container is success; any other error is retryable.</summary>
     private async Task EndAsync(
         Func<IDockerClient, CancellationToken, Task> end, TimeSpan patience, CancellationToken ct)
     {
@@ -379,7 +376,7 @@ public sealed class DockerRuntime(
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {
-            // There is nothing.
+            // The container is already gone.
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {

@@ -6,8 +6,8 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Docker.DotNet's client of one engine, and what it leaves to its user: an API version that both sides speak, a limit
-/// in time for every call, and failures that a task and a user can do something with.
+/// Wraps Docker.DotNet's client for one engine. Adds API version negotiation, a timeout for every call, and actionable
+/// errors.
 /// </summary>
 public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : IDisposable
 {
@@ -20,8 +20,8 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     private readonly HttpClient _streams = EngineTransport.CreateHttp(endpoint);
 
     /// <summary>
-    /// null until an engine has said what it speaks; forgotten when it goes away, for it may come back as another.
-    /// Whoever still reads from a forgotten one reads on.
+    /// Null until the API version is negotiated. Reset when the connection fails, because the engine may come back as
+    /// another version. Reads in progress on the old client continue.
     /// </summary>
     private volatile DockerClient? _docker;
 
@@ -30,10 +30,10 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     /// <summary>How long a quick call may take: anything that only reads the engine's memory.</summary>
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The API version both sides speak.</summary>
-    /// <exception cref="RuntimeException">Unavailable: no engine answers, or none that can be used</exception>
+    /// <summary>The newest API version that both sides support.</summary>
+    /// <exception cref="RuntimeException">Unavailable: the engine does not respond, or is incompatible</exception>
     public async ValueTask<Version> NegotiateAsync(CancellationToken ct) =>
-        (await AgreeAsync(ct)).Options.ApiVersion!;
+        (await GetClientAsync(ct)).Options.ApiVersion!;
 
     public void Dispose()
     {
@@ -42,19 +42,19 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     }
 
     /// <exception cref="RuntimeException">
-    /// no answer in time; or the engine refused: <see cref="EngineFailures.Status"/> tells how
+    /// the call timed out, or the engine rejected it: see <see cref="EngineFailures.Status"/>
     /// </exception>
-    internal Task<T> AskAsync<T>(Func<IDockerClient, CancellationToken, Task<T>> question, CancellationToken ct) =>
-        AskAsync(question, TimeSpan.Zero, ct);
+    internal Task<T> AskAsync<T>(Func<IDockerClient, CancellationToken, Task<T>> call, CancellationToken ct) =>
+        AskAsync(call, TimeSpan.Zero, ct);
 
-    /// <param name="patience">beyond <see cref="AnswerTimeout"/>; infinite: the caller sets the limit</param>
+    /// <param name="patience">added to <see cref="AnswerTimeout"/>; infinite if the caller sets the timeout</param>
     internal async Task<T> AskAsync<T>(
-        Func<IDockerClient, CancellationToken, Task<T>> question, TimeSpan patience, CancellationToken ct)
+        Func<IDockerClient, CancellationToken, Task<T>> call, TimeSpan patience, CancellationToken ct)
     {
-        var docker = await AgreeAsync(ct);
+        var docker = await GetClientAsync(ct);
         try
         {
-            return await GuardAsync(token => question(docker, token), patience, ct);
+            return await GuardAsync(token => call(docker, token), patience, ct);
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.BadRequest)
         {
@@ -63,15 +63,15 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
     }
 
-    internal Task AskAsync(Func<IDockerClient, CancellationToken, Task> question, CancellationToken ct) =>
-        AskAsync(question, TimeSpan.Zero, ct);
+    internal Task AskAsync(Func<IDockerClient, CancellationToken, Task> call, CancellationToken ct) =>
+        AskAsync(call, TimeSpan.Zero, ct);
 
     internal Task AskAsync(
-        Func<IDockerClient, CancellationToken, Task> question, TimeSpan patience, CancellationToken ct) =>
+        Func<IDockerClient, CancellationToken, Task> call, TimeSpan patience, CancellationToken ct) =>
         AskAsync(
             async (docker, token) =>
             {
-                await question(docker, token);
+                await call(docker, token);
                 return true;
             },
             patience,
@@ -91,7 +91,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     internal async Task<Engine.ContainerInspectResponse?> FindContainerAsync(string idOrName, CancellationToken ct)
     {
         if (idOrName.Trim('.').Length == 0)
-            return null; // such a part of a URL leads elsewhere
+            return null; // an empty or dot segment would change the URL's path
         var part = Uri.EscapeDataString(idOrName);
         try
         {
@@ -104,8 +104,8 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     }
 
     /// <summary>
-    /// An answer that goes on, just as the engine writes it. The package's own readers do not tell when the engine has
-    /// answered, and hide where messages of a log end, without which long lines cannot be put together.
+    /// Opens a raw streaming response. Docker.DotNet's readers do not signal when the response starts, and hide the log
+    /// message boundaries, which are needed to reassemble long lines.
     /// </summary>
     /// <param name="path">of the engine's API, with its query</param>
     /// <returns>closes its connection when it is disposed</returns>
@@ -140,31 +140,31 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
     }
 
-    /// <summary>Maps a failure while reading on in a stream.</summary>
+    /// <summary>Maps a failure that occurs while reading a stream.</summary>
     internal RuntimeException Lost(Exception e) => EngineFailures.Unreachable(Endpoint, e);
 
-    private async ValueTask<DockerClient> AgreeAsync(CancellationToken ct) =>
-        _docker ??= EngineTransport.CreateClient(endpoint, await AskVersionAsync(ct));
+    private async ValueTask<DockerClient> GetClientAsync(CancellationToken ct) =>
+        _docker ??= EngineTransport.CreateClient(endpoint, await ReadVersionAsync(ct));
 
-    private async Task<Version> AskVersionAsync(CancellationToken ct)
+    private async Task<Version> ReadVersionAsync(CancellationToken ct)
     {
         using var unversioned = EngineTransport.CreateClient(endpoint, api: null);
-        var said = await GuardAsync(unversioned.System.GetVersionAsync, TimeSpan.Zero, ct);
-        if (!Version.TryParse(said.APIVersion, out var newest))
+        var reported = await GuardAsync(unversioned.System.GetVersionAsync, TimeSpan.Zero, ct);
+        if (!Version.TryParse(reported.APIVersion, out var newest))
             throw Unusable($"the server at {Endpoint} is not a Docker engine: it reports no API version");
         if (newest < OldestApi)
             throw Unusable($"the Docker engine at {Endpoint} is too old: it supports API {newest}, but {OldestApi} "
                 + "(Engine 20.10) or newer is required");
-        if (Version.TryParse(said.MinAPIVersion, out var oldest) && oldest > NewestApi)
+        if (Version.TryParse(reported.MinAPIVersion, out var oldest) && oldest > NewestApi)
             throw Unusable($"the Docker engine at {Endpoint} is too new for this version of swarmnet: it requires API "
                 + $"{oldest} or newer, but swarmnet supports up to {NewestApi}: update swarmnet");
         return newest < NewestApi ? newest : NewestApi;
     }
 
-    /// <summary>An engine that was replaced in a moment says that it does not speak the version agreed on.</summary>
+    /// <summary>Detects an engine that was just replaced by one that rejects the negotiated API version.</summary>
     private async Task RequireSameAsync(DockerClient docker, CancellationToken ct)
     {
-        if (await AskVersionAsync(ct) == docker.Options.ApiVersion)
+        if (await ReadVersionAsync(ct) == docker.Options.ApiVersion)
             return;
         _docker = null;
         throw Unusable($"the Docker engine at {Endpoint} has just been replaced by another version");
@@ -195,7 +195,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
         catch (Exception e) when (e is not (RuntimeException or OperationCanceledException))
         {
-            // The package's readers fail in many ways, such as at the date of an image that is before all dates.
+            // Docker.DotNet's parsers throw many exception types, for example for an out-of-range image date.
             throw EngineFailures.NotUnderstood(Endpoint, e);
         }
     }

@@ -5,16 +5,14 @@ using Docker.DotNet;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// Turns what an engine says, or that it says nothing, into failures a task and a user can do something with.
-/// </summary>
+/// <summary>Maps engine errors and timeouts to actionable failures.</summary>
 internal static class EngineFailures
 {
     private const int MaxMessageChars = 2000;
 
     /// <summary>
-    /// Signs of an engine that has lost its containerd (its socket, gRPC's name for it) or is going down, and of a
-    /// network driver that is just being started (its socket), or says itself that it will pass: not the task's fault.
+    /// Error texts that are not the task's fault: the engine has lost containerd (its socket, or gRPC's status) or is
+    /// shutting down, or the network driver is starting (its socket) or requests a retry.
     /// </summary>
     private static readonly ImmutableArray<string> Transient =
     [
@@ -22,7 +20,7 @@ internal static class EngineFailures
         "plugins/swarmnet.sock", "swarmnet: try again",
     ];
 
-    /// <summary>With what status the engine refused; null: it did not answer.</summary>
+    /// <summary>The HTTP status of the engine's error; null if the engine did not respond.</summary>
     public static HttpStatusCode? Status(this RuntimeException failure) =>
         (failure.InnerException as DockerApiException)?.StatusCode;
 
@@ -78,7 +76,7 @@ internal static class EngineFailures
         _ => RuntimeFailure.Rejected,
     };
 
-    /// <summary>The engine's own words for a refusal.</summary>
+    /// <summary>The engine's error message.</summary>
     private static string MessageOf(DockerApiException refusal)
     {
         var text = (ParsedMessage(refusal.ResponseBody ?? "") ?? refusal.ResponseBody ?? "").Trim();
@@ -87,7 +85,7 @@ internal static class EngineFailures
             : text[..Math.Min(text.Length, MaxMessageChars)];
     }
 
-    /// <returns>null: old engines and proxies answer in plain text</returns>
+    /// <returns>null for plain text, which old engines and proxies send</returns>
     private static string? ParsedMessage(string body)
     {
         try

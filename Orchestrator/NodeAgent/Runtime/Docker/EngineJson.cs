@@ -3,7 +3,7 @@ using Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>What the package leaves to its user to read or write.</summary>
+/// <summary>The JSON types that Docker.DotNet does not serialize itself.</summary>
 [JsonSourceGenerationOptions(DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(Message))]
 [JsonSerializable(typeof(ManagedPlugin[]))]

@@ -7,55 +7,55 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// The cluster's networks as the engine knows them: made when a task or a person's container needs them, known by their
-/// labels, removed when nobody does.
+/// Manages the cluster's networks in the engine. They are created for tasks and standalone containers, identified by
+/// their labels, and removed when unused.
 /// </summary>
 internal sealed partial class EngineNetworks(EngineClient client, ClusterId cluster, ILogger log)
 {
     /// <summary>The driver of overlay networks; its socket is <c>/run/docker/plugins/swarmnet.sock</c>.</summary>
     internal const string Driver = "swarmnet";
 
-    /// <summary>An engine looks for a driver that is away for 15 s.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(50);
+    /// <summary>An engine waits 15 s for an unreachable driver.</summary>
+    private static readonly TimeSpan DriverTimeout = TimeSpan.FromSeconds(50);
 
     /// <summary>Many tasks that start together need the same network.</summary>
-    private readonly KeyedGate _making = new();
+    private readonly KeyedGate _creating = new();
 
-    /// <summary>By the engine's name: how to make it again.</summary>
+    /// <summary>The definitions for recreating networks, by their name in the engine.</summary>
     private readonly ConcurrentDictionary<string, RuntimeNetwork> _known = new(StringComparer.Ordinal);
 
-    /// <summary>By the engine's id, as it last told.</summary>
+    /// <summary>Cluster network IDs by engine network ID, as last listed.</summary>
     private readonly ConcurrentDictionary<string, NetworkId> _ids = new(StringComparer.Ordinal);
 
-    /// <summary>Ids of those that are to stay without tasks; null until told.</summary>
+    /// <summary>The networks to keep even without tasks; null until the first sync.</summary>
     private volatile ImmutableHashSet<NetworkId>? _kept;
 
-    /// <summary>Some are not wanted any more, and containers are still on them.</summary>
-    private volatile bool _untidy;
+    /// <summary>Some obsolete networks could not be removed, because containers still use them.</summary>
+    private volatile bool _needsPrune;
 
-    /// <returns>what the engine calls each of them</returns>
+    /// <returns>each network's name in the engine</returns>
     /// <exception cref="RuntimeException">
-    /// Unavailable: the driver does not answer; Rejected: the engine cannot carry such a network
+    /// Unavailable: the driver does not respond; Rejected: the engine cannot create such a network
     /// </exception>
     public async Task<ImmutableArray<string>> MakeAsync(
         ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
         if (networks.IsEmpty)
             return [];
-        var there = await ListAsync(ct);
+        var existing = await ListAsync(ct);
         var names = ImmutableArray.CreateBuilder<string>(networks.Length);
         foreach (var network in networks)
-            names.Add(await MakeAsync(network, there, ct));
+            names.Add(await MakeAsync(network, existing, ct));
         return names.MoveToImmutable();
     }
 
-    /// <summary>Makes what is missing of the networks that a container is to join: somebody has removed it.</summary>
-    /// <returns>whether something was missing</returns>
-    /// <exception cref="RuntimeException">NotYet: this node has not been told yet how to make one</exception>
+    /// <summary>Recreates those of a container's networks that were removed externally.</summary>
+    /// <returns>whether any network was missing</returns>
+    /// <exception cref="RuntimeException">NotYet: this node has not received a network's definition yet</exception>
     public async Task<bool> RestoreAsync(IEnumerable<string> names, CancellationToken ct)
     {
-        var there = (await ListAllAsync(ct)).Select(network => network.Name).ToHashSet();
-        var missing = names.Where(name => !there.Contains(name)).ToArray();
+        var existing = (await ListAllAsync(ct)).Select(network => network.Name).ToHashSet();
+        var missing = names.Where(name => !existing.Contains(name)).ToArray();
         foreach (var name in missing)
         {
             if (!_known.TryGetValue(name, out var network))
@@ -66,32 +66,28 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         return missing.Length > 0;
     }
 
-    /// <summary>
-    /// Has these on the engine, and removes all others of the cluster that no task's container is on.
-    /// </summary>
+    /// <summary>Creates these networks, and removes the cluster's other networks that no task uses.</summary>
     public async Task KeepAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
         _kept = [.. networks.Select(network => network.Id)];
 
         // First, since a network that was removed and created again needs its predecessor's name.
-        await TidyAsync(ct);
-        var there = networks.IsEmpty ? [] : await ListAsync(ct);
+        await PruneAsync(ct);
+        var existing = networks.IsEmpty ? [] : await ListAsync(ct);
         foreach (var network in networks)
         {
             try
             {
-                await MakeAsync(network, there, ct);
+                await MakeAsync(network, existing, ct);
             }
             catch (RuntimeException e) when (e.Failure == RuntimeFailure.Rejected)
             {
-                LogNotMade(network.Name, e.Message); // tasks that need it will say so too
+                LogNotMade(network.Name, e.Message); // tasks that need the network also report this error
             }
         }
     }
 
-    /// <summary>
-    /// Asks the engine only when it is one that was never seen: while it waits for the driver, it may not answer.
-    /// </summary>
+    /// <summary>Queries the engine only for an unknown ID: it may block while it waits for the driver.</summary>
     public async Task<NetworkId?> FindAsync(string engineId, CancellationToken ct)
     {
         if (!_ids.ContainsKey(engineId))
@@ -99,33 +95,33 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         return _ids.TryGetValue(engineId, out var network) ? network : null;
     }
 
-    /// <summary>A container is gone: perhaps a network that was left because of it can go.</summary>
+    /// <summary>After a container is removed, retries the removal of obsolete networks.</summary>
     public async Task ReleaseAsync(CancellationToken ct)
     {
-        if (!_untidy)
+        if (!_needsPrune)
             return;
         try
         {
-            await TidyAsync(ct);
+            await PruneAsync(ct);
         }
         catch (RuntimeException e)
         {
-            LogNotTidied(e.Message); // the next one that goes makes another try
+            LogNotTidied(e.Message); // retried after the next container removal
         }
     }
 
-    private async Task TidyAsync(CancellationToken ct)
+    private async Task PruneAsync(CancellationToken ct)
     {
         if (_kept is not { } kept)
             return;
         var left = (await ListAsync(ct)).Where(network => !kept.Contains(network.Key)).ToArray();
         var used = left.Length == 0 ? [] : await UsedAsync(ct);
-        _untidy = false;
+        _needsPrune = false;
         foreach (var (_, network) in left)
         {
-            // A container that was not started yet is on it only by name: the engine would let it go.
+            // The engine would remove a network that only a created, unstarted container refers to.
             if (used.Contains(network.Name) || !await RemoveAsync(network, ct))
-                _untidy = true;
+                _needsPrune = true;
         }
     }
 
@@ -134,15 +130,15 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         try
         {
             await client.AskAsync(
-                (docker, token) => docker.Networks.DeleteNetworkAsync(network.ID, token), Patience, ct);
+                (docker, token) => docker.Networks.DeleteNetworkAsync(network.ID, token), DriverTimeout, ct);
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {
-            // Somebody was faster.
+            // Already removed.
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
-            return false; // somebody's container is on it
+            return false; // a container still uses the network
         }
         _known.TryRemove(network.Name, out _);
         _ids.TryRemove(network.ID, out _);
@@ -179,25 +175,25 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         return found;
     }
 
-    /// <param name="there">what the engine told before</param>
+    /// <param name="existing">the cluster's networks as last listed</param>
     private async Task<string> MakeAsync(
-        RuntimeNetwork network, Dictionary<NetworkId, NetworkResponse> there, CancellationToken ct)
+        RuntimeNetwork network, Dictionary<NetworkId, NetworkResponse> existing, CancellationToken ct)
     {
-        var name = there.GetValueOrDefault(network.Id)?.Name ?? await MakeAsync(network, ct);
+        var name = existing.GetValueOrDefault(network.Id)?.Name ?? await MakeAsync(network, ct);
         _known[name] = network;
         return name;
     }
 
     private async Task<string> MakeAsync(RuntimeNetwork network, CancellationToken ct)
     {
-        using var turn = await _making.EnterAsync(network.Name, ct);
-        var there = await ListAllAsync(ct);
-        if (Ours(there).TryGetValue(network.Id, out var made))
-            return made.Name;
-        var wanted = network.ForeignDriver.Length == 0 ? OfOurDriver(network) : OfAnother(network, there);
+        using var turn = await _creating.EnterAsync(network.Name, ct);
+        var existing = await ListAllAsync(ct);
+        if (Ours(existing).TryGetValue(network.Id, out var created))
+            return created.Name;
+        var wanted = network.ForeignDriver.Length == 0 ? OfOurDriver(network) : OfOtherDriver(network, existing);
         // An engine before API 1.44 would make a second network of the same name. A worker in Swarm mode has Swarm's
         // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
-        if (there.Any(other => other.Name == network.Name || other.Scope == "swarm"))
+        if (existing.Any(other => other.Name == network.Name || other.Scope == "swarm"))
             wanted.Name = OtherName(network);
         try
         {
@@ -205,7 +201,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
-            // There is nothing in a network of our driver that an engine could object to.
+            // An engine has no reason to reject a network of swarmnet's own driver, so that error is transient.
             throw new RuntimeException(
                 network.ForeignDriver.Length == 0 ? RuntimeFailure.Unavailable : RuntimeFailure.Rejected,
                 $"cannot create network {network.Name} on this node's Docker engine: {e.Message}", e);
@@ -217,9 +213,9 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     {
         try
         {
-            var made = await client.AskAsync(
-                (docker, token) => docker.Networks.CreateNetworkAsync(wanted, token), Patience, ct);
-            _ids[made.ID] = network.Id;
+            var created = await client.AskAsync(
+                (docker, token) => docker.Networks.CreateNetworkAsync(wanted, token), DriverTimeout, ct);
+            _ids[created.ID] = network.Id;
         }
         catch (RuntimeException e) when (e.Status() is HttpStatusCode.Conflict or HttpStatusCode.Forbidden
             && wanted.Name == network.Name)
@@ -241,10 +237,10 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     };
 
     /// <summary>
-    /// With the settings of this node's own network that holds them. They are copied: a network that refers to another
-    /// one may have no labels, and would not be known as ours.
+    /// A network with another driver. The settings of the node's config-only network are copied, because a network that
+    /// refers to another cannot have labels, and would not be recognized as the cluster's.
     /// </summary>
-    private NetworksCreateParameters OfAnother(RuntimeNetwork network, IList<NetworkResponse> there)
+    private NetworksCreateParameters OfOtherDriver(RuntimeNetwork network, IList<NetworkResponse> existing)
     {
         var options = network.Options.ToDictionary();
         var wanted = new NetworksCreateParameters
@@ -256,7 +252,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         };
         if (network.ConfigFrom.Length == 0)
             return wanted;
-        var settings = there.FirstOrDefault(other => other.ConfigOnly && other.Name == network.ConfigFrom)
+        var settings = existing.FirstOrDefault(other => other.ConfigOnly && other.Name == network.ConfigFrom)
             ?? throw new RuntimeException(
                 RuntimeFailure.Rejected,
                 $"network {network.Name} takes its settings from {network.ConfigFrom}, but this node's Docker engine "

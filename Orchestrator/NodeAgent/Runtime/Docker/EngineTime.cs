@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>The engine's ways to write a moment.</summary>
+/// <summary>Converts the Docker engine's timestamp formats.</summary>
 internal static class EngineTime
 {
     private const int NanosecondsPerTick = 100;
@@ -11,9 +11,7 @@ internal static class EngineTime
     /// <summary>Digits after the point that are kept: a tick is 100 ns.</summary>
     private const int FractionDigits = 7;
 
-    /// <summary>
-    /// From RFC 3339 with up to nine digits of fraction; null for "never" (year 1), nothing, or nonsense.
-    /// </summary>
+    /// <summary>Parses RFC 3339 with up to nine fractional digits; null if unset (year 1), empty or invalid.</summary>
     public static DateTimeOffset? Parse(ReadOnlySpan<char> text)
     {
         if (text.Length <= Seconds.Length)
@@ -34,7 +32,7 @@ internal static class EngineTime
     public static long Nanoseconds(DateTimeOffset moment) =>
         (moment - DateTimeOffset.UnixEpoch).Ticks * NanosecondsPerTick;
 
-    /// <summary><c>seconds.nanoseconds</c> since 1970, as query parameters want it.</summary>
+    /// <summary>Formats Unix time as <c>seconds.nanoseconds</c> for query parameters.</summary>
     public static string Query(long nanoseconds) =>
         string.Create(CultureInfo.InvariantCulture, $"{nanoseconds / 1_000_000_000}.{nanoseconds % 1_000_000_000:D9}");
 }

@@ -4,19 +4,19 @@ using Docker.DotNet.NativeHttp;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// HTTP over an engine's unix socket, by the framework's handler: the package's own for such sockets makes a connection
-/// for each call, goes through the host's proxy, and turns a cancelled call into a failed one.
+/// HTTP over the engine's Unix socket, using the .NET handler. The client library's own handler opens a connection
+/// per call, uses the host's proxy, and reports a cancelled call as a failure.
 /// </summary>
 internal static class EngineTransport
 {
-    /// <summary>A URL names a host; whoever listens at the socket does not care which.</summary>
+    /// <summary>A placeholder: a URL needs a host name, but the engine ignores it.</summary>
     public static Uri Address { get; } = new("http://docker/");
 
-    /// <param name="api">null: the engine's own newest</param>
+    /// <param name="api">null selects the engine's latest API version</param>
     public static DockerClient CreateClient(DockerEndpoint endpoint, Version? api) => new DockerClientBuilder()
         .WithEndpoint(Address)
         .WithApiVersion(api)
-        .WithTimeout(Timeout.InfiniteTimeSpan) // each call brings its own
+        .WithTimeout(Timeout.InfiniteTimeSpan) // each call has its own timeout
         .WithTransportOptions(new NativeHttpTransportOptions
         {
             ConfigureHandler = handler => Configure(handler, endpoint),

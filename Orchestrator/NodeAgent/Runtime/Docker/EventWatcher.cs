@@ -5,24 +5,22 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// The engine's event stream as hints. No change is lost: each new connection asks for what happened since the last
-/// event that was seen, and says "look at all" once the engine has taken the subscription.
+/// Turns the engine's event stream into change hints. No change is lost: each new connection resumes from the last
+/// event received, and triggers a full resync once the engine has accepted the subscription.
 /// </summary>
 internal sealed partial class EventWatcher(EngineClient client, ClusterId cluster, TimeProvider time, ILogger log)
 {
-    /// <summary>
-    /// Health probes make exec events every few seconds: the engine leaves out all that is not named here.
-    /// </summary>
+    /// <summary>The event filter. It excludes the exec events that health checks cause every few seconds.</summary>
     private static readonly string[] Actions = ["start", "die", "oom", "destroy", "health_status"];
 
     /// <summary>
-    /// An engine answers before it has subscribed us. What happens in between it gives from its memory, if asked for
-    /// a moment that long ago.
+    /// The engine responds before the subscription is active. Requesting events from this much earlier makes it
+    /// replay the ones in that gap.
     /// </summary>
     private static readonly TimeSpan Overlap = TimeSpan.FromSeconds(1);
 
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
-    private const int ChanceSteps = 1000;
+    private const int JitterSteps = 1000;
 
     public async IAsyncEnumerable<RuntimeEvent> WatchAsync([EnumeratorCancellation] CancellationToken ct)
     {
@@ -62,7 +60,7 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
             if (position.WasConnected)
                 hints.AddAll();
             position.WasConnected = false;
-            await Task.Delay(Retry.Delay(Math.Max(1, position.Failures), Chance()), time, ct);
+            await Task.Delay(Retry.Delay(Math.Max(1, position.Failures), Jitter()), time, ct);
         }
     }
 
@@ -82,8 +80,8 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
         }
     }
 
-    /// <summary>The clock's last digits are random enough to keep attempts apart.</summary>
-    private double Chance() => time.GetTimestamp() % ChanceSteps / (double)ChanceSteps;
+    /// <summary>The low digits of the clock are random enough for retry jitter.</summary>
+    private double Jitter() => time.GetTimestamp() % JitterSteps / (double)JitterSteps;
 
     [LoggerMessage(LogLevel.Information, "The Docker engine at {Endpoint} closed its event stream; reconnecting")]
     private partial void LogEnded(string endpoint);
@@ -94,10 +92,10 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
 
     private sealed class Position
     {
-        /// <summary>The newest moment seen, in the engine's nanoseconds.</summary>
+        /// <summary>The timestamp of the latest event received.</summary>
         public long Nanoseconds { get; set; }
 
-        /// <summary>Attempts in a row that did not connect.</summary>
+        /// <summary>Consecutive failed connection attempts.</summary>
         public int Failures { get; set; }
 
         public bool WasConnected { get; set; }

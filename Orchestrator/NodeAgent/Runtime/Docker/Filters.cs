@@ -3,12 +3,12 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>What lists and events are asked for.</summary>
+/// <summary>Builds filters for the engine's list and event requests.</summary>
 internal static class Filters
 {
     public static string Label(ClusterId cluster) => $"{LabelNames.ClusterId}={cluster.Value}";
 
-    /// <summary>One of the values of a key is enough, except of labels: all of them.</summary>
+    /// <summary>The engine matches any value of a key, except for labels, which must all match.</summary>
     public static Dictionary<string, IDictionary<string, bool>> Of(
         params ReadOnlySpan<(string Key, string[] Values)> filters)
     {
@@ -18,7 +18,7 @@ internal static class Filters
         return map;
     }
 
-    /// <summary>As a part of a query.</summary>
+    /// <summary>Encodes the filters as a query parameter value.</summary>
     public static string Write(params ReadOnlySpan<(string Key, string[] Values)> filters) => Uri.EscapeDataString(
         JsonSerializer.Serialize(Of(filters), EngineJson.Default.DictionaryStringIDictionaryStringBoolean));
 }

@@ -3,19 +3,14 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// The names that images of an engine go by: ids, and references with their tags, with their digests, and without.
-/// </summary>
+/// <summary>Lists the names of an engine's images: IDs, tagged references, digests and bare repositories.</summary>
 internal static class ImageReader
 {
-    private const int MostNames = 256;
-    private const int LongestName = 256;
+    private const int MaxNames = 256;
+    private const int MaxNameLength = 256;
     private const string Nameless = "<none>";
 
-    /// <summary>
-    /// The names that people write come first, then digests, then ids, each sorted, so that the same engine always
-    /// describes itself the same.
-    /// </summary>
+    /// <summary>Tags and repositories first, then digests, then IDs. Each group is sorted for stable output.</summary>
     public static ImmutableArray<string> Read(IList<ImagesListResponse> images)
     {
         var tags = images.SelectMany(image => image.RepoTags ?? []).Where(IsNamed).ToArray();
@@ -29,7 +24,7 @@ internal static class ImageReader
         return
         [
             .. kinds.SelectMany(names => names.Order(StringComparer.Ordinal))
-                .Where(name => name.Length is > 0 and <= LongestName).Distinct().Take(MostNames),
+                .Where(name => name.Length is > 0 and <= MaxNameLength).Distinct().Take(MaxNames),
         ];
     }
 

@@ -5,17 +5,17 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Sees to it that the images of tasks are on the node, as new as their services want them.</summary>
+/// <summary>Ensures that task images are on the node, according to the service's pull policy.</summary>
 internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageStore? store = null)
 {
-    /// <summary>For a registry's first word, while the node has an image that will do.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+    /// <summary>Timeout for the registry's first response when the node already has a usable image.</summary>
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>So long a registry that did not answer is not asked again, or each start would wait for it.</summary>
-    private static readonly TimeSpan Rest = TimeSpan.FromMinutes(1);
+    /// <summary>How long an unresponsive registry is skipped, so that it does not delay every start.</summary>
+    private static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(1);
 
-    /// <summary>Registries that did not answer, and when that was.</summary>
-    private readonly ConcurrentDictionary<string, long> _silent = new();
+    /// <summary>The timestamp of each registry's last timeout.</summary>
+    private readonly ConcurrentDictionary<string, long> _unresponsive = new();
 
     private readonly ImagePuller _puller = new(client, time);
     private readonly PullFallback _fallback = new(time);
@@ -23,28 +23,28 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
     /// <summary>Many tasks of one service start together: the image is pulled once.</summary>
     private readonly KeyedGate _pulls = new();
 
-    private static string Silence => $"the registry did not respond within {Patience.TotalSeconds:0} s";
+    private static string TimeoutError => $"the registry did not respond within {ResponseTimeout.TotalSeconds:0} s";
 
     /// <summary>
-    /// Asks the registry for an image that is named by its tag, which may mean another one by now. When it gives none,
-    /// that of the node is taken, and the task's users are told.
+    /// Pulls an image referenced by tag, since the tag may have moved. If the pull fails, uses the local image and
+    /// adds a notice to the task.
     /// </summary>
-    /// <exception cref="RuntimeException">Rejected: there is none on the node either</exception>
+    /// <exception cref="RuntimeException">Rejected: the pull failed and there is no local image</exception>
     public async Task RefreshAsync(RuntimeTask task, CancellationToken ct)
     {
         if (task.Pull != PullPolicy.Always || ImageName.IsFixed(task.Container.Image))
             return;
-        var refusal = await PullAsync(task, mustBeNew: true, ct);
-        if (refusal.Length == 0)
+        var error = await PullAsync(task, mustBeNew: true, ct);
+        if (error.Length == 0)
             return;
         if (!await HasAsync(task.Container.Image, ct))
-            throw Missing(task, $"pulling it failed: {refusal}");
-        task.Notify($"using the image already on this node because the pull failed: {refusal}");
+            throw Missing(task, $"pulling it failed: {error}");
+        task.Notify($"using the image already on this node because the pull failed: {error}");
     }
 
     /// <summary>Pulls a missing image, or else gets it from another node.</summary>
     /// <returns>the name under which the engine has it</returns>
-    /// <exception cref="RuntimeException">Rejected: it cannot be had, or is not to be pulled</exception>
+    /// <exception cref="RuntimeException">Rejected: the image is unavailable, or pulling is not allowed</exception>
     public async Task<string> FetchAsync(RuntimeTask task, CancellationToken ct)
     {
         var image = task.Container.Image;
@@ -61,8 +61,8 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
             throw Missing(task, $"the service's pull policy forbids pulling it ({ServiceOptions.Pull.Label})");
         if (ImageName.IsDigest(image))
             throw Missing(task, "an image cannot be pulled by its ID");
-        if (await PullOrCopyAsync(task, ct) is { Length: > 0 } refusal)
-            throw Missing(task, $"pulling it failed: {refusal}");
+        if (await PullOrCopyAsync(task, ct) is { Length: > 0 } error)
+            throw Missing(task, $"pulling it failed: {error}");
         return await FindCopyAsync(task, ct) ?? image;
     }
 
@@ -91,47 +91,47 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
         return tag;
     }
 
-    /// <returns>why the registry does not give it; empty when it did</returns>
+    /// <returns>the pull error; empty on success</returns>
     private async Task<string> PullAsync(RuntimeTask task, bool mustBeNew, CancellationToken ct)
     {
-        var asked = time.GetTimestamp();
+        var requestedAt = time.GetTimestamp();
         // The containers of a pod share one header, but may come from different registries.
         task = task with { RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth) };
-        // Who has no credentials does not get what others get with theirs.
+        // The key includes the credentials, so a task cannot reuse the result of another task's authenticated pull.
         using var turn = await _pulls.EnterAsync($"{task.Container.Image} {task.RegistryAuth}", ct);
-        var isThere = await HasAsync(task.Container.Image, ct);
-        if (isThere && !mustBeNew)
+        var isPresent = await HasAsync(task.Container.Image, ct);
+        if (isPresent && !mustBeNew)
             return "";
-        // What another task was told since then is as new as can be.
-        if (turn.Left is PullOutcome last && last.Began >= asked)
+        // Reuse the result of a pull that began after this request.
+        if (turn.Left is PullOutcome last && last.Began >= requestedAt)
             return last.Refusal;
         var began = time.GetTimestamp();
         var progressed = () => _fallback.NoteProgress(task.Container.Image);
-        var pull = () => isThere
+        var pull = () => isPresent
             ? TryPullAsync(task, ct)
             : _puller.PullAsync(task.Container.Image, task.RegistryAuth, progressed, ct);
-        var refusal = await (store?.TrackPullAsync(task.Container.Image, pull, ct) ?? pull());
-        turn.Left = new PullOutcome(began, refusal);
-        return refusal;
+        var error = await (store?.TrackPullAsync(task.Container.Image, pull, ct) ?? pull());
+        turn.Left = new PullOutcome(began, error);
+        return error;
     }
 
-    /// <summary>The node has an image that will do, so nothing that goes wrong here is in the way.</summary>
+    /// <summary>Best-effort pull: the node has a usable image, so failures are returned, not thrown.</summary>
     private async Task<string> TryPullAsync(RuntimeTask task, CancellationToken ct)
     {
         var registry = ImageName.TryParse(task.Container.Image, out var name) ? name.Registry : "";
-        if (_silent.TryGetValue(registry, out var since) && time.GetElapsedTime(since) < Rest)
-            return Silence;
-        using var silence = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, silence.Token);
-        var heard = () => silence.CancelAfter(Timeout.InfiniteTimeSpan);
+        if (_unresponsive.TryGetValue(registry, out var since) && time.GetElapsedTime(since) < Cooldown)
+            return TimeoutError;
+        using var timeout = new CancellationTokenSource(ResponseTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        var onProgress = () => timeout.CancelAfter(Timeout.InfiniteTimeSpan);
         try
         {
-            return await _puller.PullAsync(task.Container.Image, task.RegistryAuth, heard, either.Token);
+            return await _puller.PullAsync(task.Container.Image, task.RegistryAuth, onProgress, either.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            _silent[registry] = time.GetTimestamp();
-            return Silence;
+            _unresponsive[registry] = time.GetTimestamp();
+            return TimeoutError;
         }
         catch (RuntimeException e)
         {
@@ -155,8 +155,7 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
     private static RuntimeException Missing(RuntimeTask task, string why) => new(
         RuntimeFailure.Rejected, $"No such image: {task.Container.Image}: it is not on this node, and {why}");
 
-    /// <summary>What the registry said to one question.</summary>
-    /// <param name="Began">timestamp of the question</param>
-    /// <param name="Refusal">why it gave nothing; empty when it did</param>
+    /// <param name="Began">timestamp of the start of the pull</param>
+    /// <param name="Refusal">the pull error; empty on success</param>
     private sealed record PullOutcome(long Began, string Refusal);
 }

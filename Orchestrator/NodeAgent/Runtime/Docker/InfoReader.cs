@@ -5,9 +5,9 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 internal static class InfoReader
 {
     private const long NanoCpusPerCpu = 1_000_000_000;
-    private const int MostLabels = 256;
-    private const int LongestLabel = 256;
-    private const int MostResources = 256;
+    private const int MaxLabels = 256;
+    private const int MaxLabelLength = 256;
+    private const int MaxResources = 256;
 
     public static NodeDescription Read(Engine.SystemInfoResponse info) => new()
     {
@@ -18,16 +18,16 @@ internal static class InfoReader
         {
             NanoCpus = info.NCPU * NanoCpusPerCpu,
             MemoryBytes = info.MemTotal,
-            Generic = [.. (info.GenericResources ?? []).Select(Generic).OfType<GenericResource>().Take(MostResources)],
+            Generic = [.. (info.GenericResources ?? []).Select(Generic).OfType<GenericResource>().Take(MaxResources)],
         },
         EngineLabels = Labels(info),
         Plugins = Plugins(info.Plugins ?? new Engine.PluginsInfo()),
     };
 
-    /// <summary>Those of a sensible size that the engine was started with, and the derived ones.</summary>
+    /// <summary>The engine's configured labels, within size limits, plus derived labels.</summary>
     private static ImmutableSortedDictionary<string, string> Labels(Engine.SystemInfoResponse info)
     {
-        var given = (info.Labels ?? []).OfType<string>().Where(label => label.Length <= LongestLabel).Take(MostLabels)
+        var given = (info.Labels ?? []).OfType<string>().Where(label => label.Length <= MaxLabelLength).Take(MaxLabels)
             .Select(label => label.Split('=', 2))
             .Select(parts => KeyValuePair.Create(parts[0], parts.ElementAtOrDefault(1) ?? ""));
         var derived = new Dictionary<string, string?>
@@ -42,14 +42,14 @@ internal static class InfoReader
 
     private static GenericResource? Generic(Engine.GenericResource resource) => resource switch
     {
-        { DiscreteResourceSpec: { Kind: { Length: > 0 and <= LongestLabel } kind, Value: > 0 and var count } } =>
+        { DiscreteResourceSpec: { Kind: { Length: > 0 and <= MaxLabelLength } kind, Value: > 0 and var count } } =>
             new() { Kind = kind, Count = count },
-        { NamedResourceSpec: { Kind: { Length: > 0 and <= LongestLabel } kind, Value: { Length: > 0 } unit } } =>
+        { NamedResourceSpec: { Kind: { Length: > 0 and <= MaxLabelLength } kind, Value: { Length: > 0 } unit } } =>
             new() { Kind = kind, Unit = unit },
         _ => null,
     };
 
-    /// <summary>Sorted, so that the same engine always describes itself the same.</summary>
+    /// <summary>Sorted, so that the node description is stable.</summary>
     private static ImmutableArray<string> Plugins(Engine.PluginsInfo plugins)
     {
         var all = Typed("Volume", plugins.Volume)

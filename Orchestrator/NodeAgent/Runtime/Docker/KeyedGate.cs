@@ -1,13 +1,11 @@
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// One at a time for each key, all keys side by side. Holds an entry only while somebody is inside or waits.
-/// </summary>
+/// <summary>An async lock per key. An entry exists only while its lock is held or awaited.</summary>
 internal sealed class KeyedGate
 {
     private readonly Dictionary<string, KeyQueue> _entries = new(StringComparer.Ordinal);
 
-    /// <summary>Waits for its turn; disposing the result lets the next one in.</summary>
+    /// <summary>Acquires the key's lock. Dispose the result to release it.</summary>
     public async Task<Pass> EnterAsync(string key, CancellationToken ct)
     {
         var entry = Hold(key);
@@ -56,7 +54,7 @@ internal sealed class KeyedGate
 
     internal sealed class Pass(KeyedGate gate, string key, KeyQueue entry) : IDisposable
     {
-        /// <summary>For those who wait, from those who were inside.</summary>
+        /// <summary>A value that the lock holder leaves for the waiters.</summary>
         public object? Left
         {
             get => entry.Left;

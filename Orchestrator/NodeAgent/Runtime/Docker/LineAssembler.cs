@@ -3,8 +3,8 @@ using System.Buffers;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Makes lines of one stream's messages. A line carries the moment of its first message; one that is longer than 64 KiB
-/// comes in pieces.
+/// Assembles one stream's messages into lines. A line has the timestamp of its first message. Lines longer than
+/// 64 KiB are split.
 /// </summary>
 internal sealed class LineAssembler(TaskId task)
 {
@@ -34,7 +34,7 @@ internal sealed class LineAssembler(TaskId task)
         }
     }
 
-    /// <summary>What is left when the log has ended: a last line without line end.</summary>
+    /// <summary>Returns the unterminated last line, if any, at the end of the log.</summary>
     public IEnumerable<LogLine> Finish() => _open.WrittenCount > 0 ? [TakeOpen()] : [];
 
     private void Keep(LogPiece piece, ReadOnlyMemory<byte> part)

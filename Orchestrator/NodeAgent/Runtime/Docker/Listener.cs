@@ -1,7 +1,7 @@
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Hears each message before the next one is read; the framework's own does so some time later.</summary>
-internal sealed class Listener<T>(Action<T> hear) : IProgress<T>
+/// <summary>Handles each progress message synchronously; .NET's Progress class does so asynchronously.</summary>
+internal sealed class Listener<T>(Action<T> handler) : IProgress<T>
 {
-    public void Report(T value) => hear(value);
+    public void Report(T value) => handler(value);
 }

@@ -30,7 +30,7 @@ internal static class LogFrames
                 last = piece.Timestamp;
                 yield return piece;
             }
-            // A frame that was cut off by the end of the connection is no message.
+            // Discard a frame truncated by the end of the connection.
             if (result.IsCompleted)
                 yield break;
             reader.AdvanceTo(buffer.Start, buffer.End);

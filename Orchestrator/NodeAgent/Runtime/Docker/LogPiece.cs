@@ -11,7 +11,7 @@ internal readonly record struct LogPiece(LogStream Stream, DateTimeOffset Timest
     /// <summary>The longest stamp and the space behind it.</summary>
     public const int MaxStampBytes = 36;
 
-    /// <summary>Takes the timestamp off; without one (the engine's own messages) the fallback stands for it.</summary>
+    /// <summary>Splits off the timestamp. Uses the fallback if there is none (the engine's own messages).</summary>
     public static LogPiece Parse(LogStream stream, ReadOnlyMemory<byte> message, DateTimeOffset fallback) =>
         TryStamp(message.Span, out var moment, out var length)
             ? new LogPiece(stream, moment, message[length..])

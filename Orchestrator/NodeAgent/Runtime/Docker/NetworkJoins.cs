@@ -6,13 +6,13 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Networks that a container could not be given with its creation: engines before API 1.44 take one. A label holds them
-/// too, so that a daemon that was killed in between leaves no container that starts without a network of its task.
+/// Connects a container to further networks after creation: engines before API 1.44 accept only one at creation.
+/// A label records them too, so that a daemon crash in between cannot start a container with a network missing.
 /// </summary>
 internal sealed class NetworkJoins(EngineClient client)
 {
-    /// <summary>May be repeated.</summary>
-    /// <param name="joins">by the engine's name of the network</param>
+    /// <summary>Idempotent.</summary>
+    /// <param name="joins">keyed by the engine's network name</param>
     public async Task JoinAsync(
         string containerId, Dictionary<string, EndpointSettings> joins, CancellationToken ct)
     {
@@ -26,18 +26,18 @@ internal sealed class NetworkJoins(EngineClient client)
             }
             catch (RuntimeException e) when (e.Status() == HttpStatusCode.Forbidden)
             {
-                // It runs, and is on it.
+                // The container is running and already connected.
             }
             catch (RuntimeException e) when (e.Status() is not null)
             {
-                // Container or network has just gone: the next attempt sees to it.
+                // The container or network was just removed; the next attempt handles that.
                 throw new RuntimeException(
                     RuntimeFailure.Unavailable, $"the container cannot join network {network}: {e.Message}", e);
             }
         }
     }
 
-    /// <summary>As <see cref="JoinAsync"/>, for a container of which only the engine knows.</summary>
+    /// <summary>Like <see cref="JoinAsync"/>, but reads the networks from the container's label.</summary>
     public async Task CompleteAsync(ContainerInspectResponse container, CancellationToken ct)
     {
         if (container.State?.Status == "created"

@@ -5,9 +5,7 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>
-/// What the engine says of a container, as an observation (pure); null for one that is not this cluster's.
-/// </summary>
+/// <summary>Maps engine container data to an observation; null if the container is not this cluster's.</summary>
 internal static class ObservationReader
 {
     private const string AllIPv4 = "0.0.0.0";
@@ -43,7 +41,7 @@ internal static class ObservationReader
         };
     }
 
-    /// <summary>A running container, as far as the list tells: without process id and times.</summary>
+    /// <summary>Reads a running container from a list entry, which has no PID or timestamps.</summary>
     public static ContainerObservation? Read(Engine.ContainerListResponse summary, ClusterId cluster)
     {
         if (summary.ID is not { Length: > 0 } id || ContainerLabels.Owner(summary.Labels, cluster) is not { } task)
@@ -58,7 +56,7 @@ internal static class ObservationReader
         };
     }
 
-    /// <summary>An engine names them with 64 hexadecimal digits.</summary>
+    /// <summary>The engine names anonymous volumes with 64 hexadecimal digits.</summary>
     private static ImmutableArray<string> AnonymousVolumes(IList<Engine.MountPoint>? mounts) =>
         (mounts ?? []).Where(mount => mount is { Type: "volume", Name.Length: 64, Destination: not null }
             && mount.Name.All(char.IsAsciiHexDigitLower)).Select(mount => mount.Destination!).ToImmutableArray();
@@ -88,7 +86,7 @@ internal static class ObservationReader
         return tail.Text;
     }
 
-    /// <summary>The list tells health only in its words for people.</summary>
+    /// <summary>A list entry reports health only in its human-readable status.</summary>
     private static ContainerHealth HealthOfStatus(string status) =>
         status.EndsWith("(healthy)", StringComparison.Ordinal) ? ContainerHealth.Healthy
         : status.EndsWith("(unhealthy)", StringComparison.Ordinal) ? ContainerHealth.Unhealthy
@@ -105,7 +103,7 @@ internal static class ObservationReader
         Distinct(ports.Select(port => Port(port.PrivatePort, port.Type, port.PublicPort ?? 0, port.IP)));
 
     /// <summary>
-    /// IPv4 and IPv6 are bound one by one. With a picked port old engines may pick two numbers: the IPv4 one counts.
+    /// IPv4 and IPv6 are bound separately. Old engines may assign them different ephemeral ports; IPv4 wins.
     /// </summary>
     private static ImmutableArray<PortConfig> Distinct(IEnumerable<BoundPort?> ports)
     {

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Container ids known to be this cluster's, so that the check before a container is touched costs no call.
-/// As many as the engine has containers of the cluster: each look at all of them drops the rest.
+/// Caches the IDs of this cluster's containers, so that the ownership check needs no engine call.
+/// Each full listing replaces the set, which bounds its size.
 /// </summary>
 internal sealed class OwnedContainers
 {
@@ -21,7 +21,7 @@ internal sealed class OwnedContainers
 
     public void Remove(string id) => _ids.TryRemove(id, out _);
 
-    /// <summary>An id that is added meanwhile may get lost: it is then checked once more.</summary>
+    /// <summary>An ID added concurrently may be lost; its ownership is then checked again.</summary>
     public void Replace(IEnumerable<string> ids) => _ids = new ConcurrentDictionary<string, bool>(
         ids.Select(id => KeyValuePair.Create(id, IsComplete(id))));
 }

@@ -3,7 +3,7 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>The containers that another one shares network or volumes of.</summary>
+/// <summary>Finds the containers whose network or volumes a task shares.</summary>
 internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
 {
     /// <exception cref="RuntimeException">NotYet: one of them does not run</exception>
@@ -32,6 +32,6 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
     }
 }
 
-/// <summary>A container of which another one shares something.</summary>
+/// <summary>A container whose network or volumes another container shares.</summary>
 /// <param name="Dependency">what is shared</param>
 internal sealed record SharedContainer(Dependency Dependency, string Id, IList<Engine.MountPoint> Mounts);

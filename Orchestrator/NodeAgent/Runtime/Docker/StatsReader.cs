@@ -4,14 +4,12 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 internal static class StatsReader
 {
-    /// <summary>
-    /// File cache that the kernel gives back first, as cgroup v1 counts it with all children; v2 always does.
-    /// </summary>
+    /// <summary>Reclaimable page cache, including child groups. Only cgroup v1 needs the "total_" prefix.</summary>
     private const string InactiveFileV1 = "total_inactive_file";
 
     private const string InactiveFileV2 = "inactive_file";
 
-    /// <param name="hostMemory">what the engine calls the limit of a container that has none; 0 = not known</param>
+    /// <param name="hostMemory">the limit that the engine reports for an unlimited container; 0 = unknown</param>
     public static ContainerStats Read(ContainerStatsResponse reading, long hostMemory)
     {
         var memory = reading.MemoryStats ?? new MemoryStats();

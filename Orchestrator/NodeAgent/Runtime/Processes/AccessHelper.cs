@@ -42,7 +42,7 @@ public static class AccessHelper
     {
         if (plan.Space.IsHost)
             return;
-        TaskSpace.Follow(run.Pid);
+        TaskNamespaces.Follow(run.Pid);
         if (!run.TaskLives)
             throw NotRunning(); // the id may have named another process
     }

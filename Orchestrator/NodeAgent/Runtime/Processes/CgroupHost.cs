@@ -2,9 +2,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Which control group hierarchies of this host may be written: both versions, and hosts where none may.
-/// </summary>
+/// <summary>The writable cgroup hierarchies of this host: v1, v2 or none.</summary>
 internal sealed class CgroupHost
 {
     private const string Parent = "swarmnet";
@@ -31,12 +29,12 @@ internal sealed class CgroupHost
 
     internal static CgroupHost Detect() => Detect("/sys/fs/cgroup", TasksScope.TryOpen);
 
-    /// <param name="openScope">given the mount, a group that systemd leaves to us; null: there is none</param>
+    /// <param name="openScope">returns a cgroup delegated by systemd under the mount, or null</param>
     internal static CgroupHost Detect(string mount, Func<string, string?> openScope)
     {
         if (!File.Exists($"{mount}/cgroup.controllers"))
             return new CgroupHost(Separate(mount));
-        return new CgroupHost(openScope(mount) is { } scope && TryPassOn(scope) ? [":" + scope] : Unified(mount));
+        return new CgroupHost(openScope(mount) is { } scope && TryDelegate(scope) ? [":" + scope] : Unified(mount));
     }
 
     private bool Has(string controller) => _bases.Any(root =>
@@ -48,13 +46,13 @@ internal sealed class CgroupHost
         var root = $"{mount}/{Parent}";
         if (!TryCreate(root))
             return [];
-        TryPassOn(mount);
-        TryPassOn(root);
+        TryDelegate(mount);
+        TryDelegate(root);
         return [":" + root];
     }
 
-    /// <summary>Makes what limits tasks work in the groups below.</summary>
-    private static bool TryPassOn(string group)
+    /// <summary>Enables the resource controllers for child groups.</summary>
+    private static bool TryDelegate(string group)
     {
         var all = true;
         foreach (var controller in Controllers($"{group}/cgroup.controllers").Intersect(Wanted))

@@ -5,22 +5,22 @@ using System.Threading.Channels;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Tells which tasks changed. The kernel reports it (one inotify instance on the flat directory of marks); a slow sweep
-/// over all tasks catches what it may have dropped.
+/// Reports which tasks changed, using one inotify instance on the flat directory of marker files. A periodic sweep
+/// over all tasks catches dropped events.
 /// </summary>
 internal sealed class ChangeFeed(string root, TimeProvider time)
 {
-    private const int Longest = 1024;
+    private const int MaxPending = 1024;
     private readonly ConcurrentDictionary<Subscription, byte> _subscriptions = [];
 
-    /// <summary>A change that leaves no mark in the directory: health.</summary>
+    /// <summary>Reports a change that writes no marker file, such as a health change.</summary>
     internal void Announce(string taskId)
     {
         foreach (var subscription in _subscriptions.Keys)
             subscription.Put(taskId);
     }
 
-    /// <param name="sweep">finds tasks whose state differs from when it was last asked</param>
+    /// <param name="sweep">returns the tasks whose state changed since the previous sweep</param>
     internal async IAsyncEnumerable<RuntimeEvent> WatchAsync(
         TimeSpan period, Func<IEnumerable<string>> sweep, [EnumeratorCancellation] CancellationToken ct)
     {
@@ -39,7 +39,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         {
             TryEnable(watcher);
 
-            // What changed before this moment is for the reader to look up.
+            // A full resync covers the changes before the subscription.
             yield return new RuntimeEvent(null);
             while (true)
                 foreach (var change in await subscription.TakeAsync(sweep, ct))
@@ -51,7 +51,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         }
     }
 
-    /// <summary>A host out of inotify instances is served by the sweep alone, some seconds later.</summary>
+    /// <summary>If the host has no inotify instances left, the sweep finds changes a few seconds later.</summary>
     private static void TryEnable(FileSystemWatcher watcher)
     {
         try
@@ -64,9 +64,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         }
     }
 
-    /// <summary>
-    /// The inbox of one reader: coalesced; when it is full, "look at all" stands for what did not fit.
-    /// </summary>
+    /// <summary>One reader's coalesced changes. An overflow triggers a full resync.</summary>
     private sealed class Subscription
     {
         private readonly Lock _gate = new();
@@ -81,7 +79,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
         {
             lock (_gate)
             {
-                if (taskId is null || _changed.Count >= Longest)
+                if (taskId is null || _changed.Count >= MaxPending)
                     _all = true;
                 else
                     _changed.Add(taskId);

@@ -3,9 +3,9 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Small files of <c>name=value</c> entries, each ended by a zero byte, which can stand in no argument, variable or
-/// path. Old shims and new daemons read each other's files: unknown names are skipped, absent ones are empty. No JSON,
-/// to keep the shim small.
+/// A small file of NUL-terminated <c>name=value</c> entries; NUL cannot occur in an argument, variable or path.
+/// Old shims and new daemons read each other's files, so unknown names are skipped and absent ones are empty.
+/// JSON is avoided to keep the shim small.
 /// </summary>
 internal sealed class FieldFile
 {
@@ -48,7 +48,7 @@ internal sealed class FieldFile
         return values.ToImmutable();
     }
 
-    /// <summary>Whole or not at all, readable by the owner only: the environment may hold secrets.</summary>
+    /// <summary>Writes atomically, readable by the owner only: the environment may hold secrets.</summary>
     internal void Save(string path) => DurableFile.Replace(path, ToBytes());
 
     internal byte[] ToBytes()

@@ -11,7 +11,7 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
 {
     private readonly ConcurrentDictionary<string, WatchedContainer> _entries = new(StringComparer.Ordinal);
 
-    /// <summary>Adds the health to what was seen; begins and ends the checks with the task.</summary>
+    /// <summary>Adds health to the observation, and starts or stops the checks to match the task's state.</summary>
     internal ContainerObservation Complete(ProcessPlan plan, ContainerObservation seen)
     {
         if (plan.HealthTest.IsEmpty)
@@ -94,7 +94,7 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
             }
             catch (OperationCanceledException)
             {
-                // It was asked to.
+                // Expected after End().
             }
 
             _ending.Dispose();
@@ -103,7 +103,6 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
 }
 
 /// <summary>Runs one task's health check.</summary>
-/// <param name="pid">of the task</param>
 /// <param name="onOutput">gets the last line of each failed check</param>
 internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, Action<string> onOutput)
 {
@@ -116,7 +115,7 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
     internal async Task RunAsync(DateTimeOffset startedAt, Action<ContainerHealth> report, CancellationToken ct)
     {
         var health = plan.Health;
-        var course = new HealthCourse(health, startedAt);
+        var course = new HealthTracker(health, startedAt);
         while (true)
         {
             var pause = course.IsInStartPeriod(time.GetUtcNow())

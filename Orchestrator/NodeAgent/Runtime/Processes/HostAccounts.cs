@@ -11,12 +11,12 @@ internal sealed record HostAccount(uint User, uint Group)
     internal ImmutableArray<uint> Groups { get; init; } = [];
 }
 
-/// <summary>Looks up who a task runs as, in the host's own files.</summary>
+/// <summary>Resolves a task's user and groups from the host's passwd and group files.</summary>
 internal sealed class HostAccounts(string directory = "/etc")
 {
     /// <summary>
-    /// Takes <c>user</c> and <c>user:group</c>, each a name or a number, and names of further groups. Without a user
-    /// it is the daemon's.
+    /// Accepts <c>user</c> or <c>user:group</c>, by name or number, and supplementary groups. The default is the
+    /// daemon's user.
     /// </summary>
     /// <exception cref="RuntimeException">Rejected: there is no such user or group</exception>
     internal HostAccount Find(string user, IEnumerable<string> groups)
@@ -37,7 +37,6 @@ internal sealed class HostAccounts(string directory = "/etc")
         };
     }
 
-    /// <summary>Of a running process's user, for whom nothing is switched.</summary>
     internal string HomeOf(uint user) =>
         Lines("passwd").FirstOrDefault(fields => fields.Length >= 6 && Number(fields[2]) == user)?[5] ?? "/";
 

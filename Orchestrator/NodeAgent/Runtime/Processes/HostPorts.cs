@@ -2,13 +2,13 @@ using System.Net;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>A program binds its own ports: here they are only chosen, and refused when another holds them.</summary>
+/// <summary>Assigns host ports and rejects ports in use. The task's program binds them itself.</summary>
 internal static class HostPorts
 {
     private const int Attempts = 64;
 
     /// <param name="wanted">as published; 0 = pick one</param>
-    /// <param name="taken">promised to other tasks, which may not have bound them yet</param>
+    /// <param name="taken">assigned to other tasks, which may not have bound them yet</param>
     /// <exception cref="RuntimeException">Rejected: a port is in use</exception>
     internal static ImmutableArray<PortConfig> Assign(
         ImmutableArray<PortConfig> wanted, IReadOnlyCollection<PortConfig> taken)

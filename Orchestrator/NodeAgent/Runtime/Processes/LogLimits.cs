@@ -5,11 +5,9 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <summary>How much of a task's output is kept: <c>max-size</c> bytes in each of <c>max-file</c> files.</summary>
 internal readonly record struct LogLimits(long Bytes, long Files)
 {
-    private const int MostFiles = 1000;
+    private const int MaxFiles = 1000;
 
-    /// <summary>
-    /// They change what each line is stored with, which these logs have no place for; nothing is lost without them.
-    /// </summary>
+    /// <summary>Options that are accepted but ignored: they only affect how lines are stored.</summary>
     private static readonly string[] Cosmetic =
         ["tag", "labels", "labels-regex", "env", "env-regex", "compress", "mode", "max-buffer-size"];
 
@@ -35,8 +33,8 @@ internal readonly record struct LogLimits(long Bytes, long Files)
     private static long FileCount(string text)
     {
         if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
-            || count is < 1 or > MostFiles)
-            Unsupported.Reject($"the log option max-file must be 1 to {MostFiles}, not {text}");
+            || count is < 1 or > MaxFiles)
+            Unsupported.Reject($"the log option max-file must be 1 to {MaxFiles}, not {text}");
         return count;
     }
 

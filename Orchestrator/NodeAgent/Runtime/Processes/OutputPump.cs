@@ -3,15 +3,11 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Carries what the task prints from its two pipes to its log, on one thread, so that the order is nearly kept.
-/// </summary>
+/// <summary>Copies the task's stdout and stderr to its log. A single thread roughly preserves their order.</summary>
 internal sealed class OutputPump : IDisposable
 {
-    /// <summary>
-    /// A process that escaped being killed may hold the pipes open for ever; its words are not waited for.
-    /// </summary>
-    private static readonly TimeSpan DrainPatience = TimeSpan.FromSeconds(2);
+    /// <summary>A process that survived the kill may hold the pipes open forever, so draining is bounded.</summary>
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     private readonly TaskLogWriter _log;
     private readonly int[] _stdout = Pipe();
@@ -24,13 +20,13 @@ internal sealed class OutputPump : IDisposable
         _thread = new Thread(Pump, 128 << 10) { IsBackground = true };
     }
 
-    /// <summary>The ends that the task writes to.</summary>
+    /// <summary>The write end of the pipe.</summary>
     internal int Stdout => _stdout[1];
 
     /// <inheritdoc cref="Stdout"/>
     internal int Stderr => _stderr[1];
 
-    /// <summary>From here the task alone holds the writing ends: the pipes end with it.</summary>
+    /// <summary>Closes the shim's write ends, so that the pipes reach EOF when the task exits.</summary>
     internal void Begin()
     {
         _ = LibC.close(Stdout);
@@ -38,11 +34,11 @@ internal sealed class OutputPump : IDisposable
         _thread.Start();
     }
 
-    internal void Finish() => _thread.Join(DrainPatience);
+    internal void Finish() => _thread.Join(DrainTimeout);
 
     public void Dispose()
     {
-        // A pump still at work means a process that cannot be killed: the end of this process closes what it reads.
+        // A running pump means an unkillable process holds the pipes. They are closed when the shim exits.
         if (_thread.IsAlive)
             return;
         _ = LibC.close(_stdout[0]);
@@ -64,7 +60,7 @@ internal sealed class OutputPump : IDisposable
         _log.Finish();
     }
 
-    /// <summary>A negative descriptor is one that <c>poll</c> passes over.</summary>
+    /// <summary><c>poll</c> ignores a negative descriptor.</summary>
     private void Transfer(ref PollFd source, LogStream stream, byte[] buffer)
     {
         if (source.Fd < 0 || source.Returned == 0)

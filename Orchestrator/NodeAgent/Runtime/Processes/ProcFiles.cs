@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>One process as <c>/proc/pid/stat</c> tells it; ticks are hundredths of a second, on every Linux.</summary>
+/// <summary>A process from <c>/proc/pid/stat</c>. A tick is 10 ms on every Linux system.</summary>
 internal readonly record struct ProcEntry(int Pid, int Parent, int Session, char State)
 {
     internal long StartTicks { get; init; }
@@ -18,7 +18,7 @@ internal static class ProcFiles
 {
     internal static string BootId() => File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
-    /// <summary>The very process that began then still runs; a zombie does not.</summary>
+    /// <summary>Whether the process with this PID and start time is still running. A zombie is not.</summary>
     internal static bool Lives(int pid, long startTicks) =>
         pid > 0 && Read(pid) is { } entry && entry.StartTicks == startTicks && entry.State is not ('Z' or 'X');
 
@@ -63,7 +63,7 @@ internal static class ProcFiles
                 yield return entry;
     }
 
-    /// <summary>Everything that descends from a process, without it.</summary>
+    /// <summary>All descendants of a process, excluding the process itself.</summary>
     internal static List<ProcEntry> Descendants(int pid)
     {
         var children = All().ToLookup(entry => entry.Parent);

@@ -2,19 +2,15 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Reads the log of one task while its shim writes and rotates it. Holds one file open while it is enumerated, none
-/// after.
-/// </summary>
-/// <param name="hasEnded">asked before the last look at the files, so that nothing written before the end is
-/// missed</param>
+/// <summary>Reads a task's log while its shim writes and rotates it. Holds one file open during enumeration.</summary>
+/// <param name="hasEnded">checked before the final read, so that no output written before the exit is missed</param>
 internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEnded, TimeProvider time)
 {
     /// <summary>
-    /// A follower looks this often. Inotify would cost one of the 128 instances that a user may have for each follower;
-    /// a look costs one system call.
+    /// Following a log uses polling, at one system call per poll. With inotify, each follower would use one of the
+    /// 128 instances allowed per user.
     /// </summary>
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private static readonly byte[] GapText = [.. "lines are missing: the log was rotated before they were read\n"u8];
 
@@ -37,13 +33,13 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
                 }
             if (ended)
                 yield break;
-            await Task.Delay(Glance, time, ct);
+            await Task.Delay(PollInterval, time, ct);
         }
     }
 
     /// <summary>
-    /// Reading twice costs little, because logs are bounded; keeping the last N lines would cost memory that readers
-    /// choose.
+    /// Reading twice is cheap because logs are bounded. Buffering the last N lines would let clients control memory
+    /// use.
     /// </summary>
     private async Task<long> CountAsync(LogOptions options, CancellationToken ct)
     {
@@ -65,8 +61,8 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
         };
 }
 
-/// <summary>Long lines are kept in pieces: all of one go the way of the first, and have its time.</summary>
-/// <param name="isWanted">asked for the first piece of each line</param>
+/// <summary>Long lines are stored in pieces. All pieces share the first one's filter result and timestamp.</summary>
+/// <param name="isWanted">called for the first piece of each line</param>
 internal sealed class LogPieces(Func<LogLine, bool> isWanted)
 {
     private readonly LineBegin?[] _open = new LineBegin?[(int)LogStream.System + 1];
@@ -83,7 +79,7 @@ internal sealed class LogPieces(Func<LogLine, bool> isWanted)
     private readonly record struct LineBegin(DateTimeOffset Begin, bool IsWanted);
 }
 
-/// <summary>Walks the lines of the numbered log files; may be asked again after it found no more.</summary>
+/// <summary>Iterates over the lines of the numbered log files. Can be polled again after reaching the end.</summary>
 internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
 {
     private byte[] _buffer = new byte[32 << 10];
@@ -91,10 +87,10 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
     private int _number;
     private int _begin;
     private int _end;
-    private bool _hasLooked;
+    private bool _hasStarted;
     private bool _hasGap;
 
-    /// <summary>Whether files were deleted unread since the first look, or since the last call.</summary>
+    /// <summary>Whether files were deleted unread since the first read, or since the previous call.</summary>
     internal bool TakeGap() => Interlocked.Exchange(ref _hasGap, false);
 
     /// <returns>the next whole line without its end, valid until the next call; null when there is none yet</returns>
@@ -113,11 +109,11 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
             if (await FillAsync(ct))
                 continue;
 
-            // The next number is created after the last write to this one: seeing it first makes one more look at this
-            // file the last.
+            // The next file is created after the last write to this one. Once it exists, one more read of this file
+            // gets all remaining data.
             if (Following() is not { } next)
             {
-                _hasLooked = true;
+                _hasStarted = true;
                 return null;
             }
             if (_file is null || !await FillAsync(ct))
@@ -152,18 +148,18 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
     {
         _file?.Dispose();
         _file = null;
-        _hasGap |= _hasLooked && number > _number + 1;
+        _hasGap |= _hasStarted && number > _number + 1;
         (_begin, _end, _number) = (0, 0, number);
         try
         {
             _file = new FileStream(
                 directory.LogFile(number), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 0);
-            _hasLooked = true;
+            _hasStarted = true;
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
-            // Rotated away in this moment: the next one exists.
-            _hasGap |= _hasLooked;
+            // The file was just deleted by rotation, so a later one exists.
+            _hasGap |= _hasStarted;
         }
     }
 }

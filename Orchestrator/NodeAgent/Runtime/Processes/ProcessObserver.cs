@@ -1,16 +1,13 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>
-/// Reads what is the case with the tasks from their directories: the only memory there is, so a new daemon knows as
-/// much.
-/// </summary>
+/// <summary>Reads task state from the task directories. There is no other state, so a restart loses none.</summary>
 internal sealed class ProcessObserver(ProcessRuntimeOptions options)
 {
     private readonly long _daemonStart = ProcFiles.Read(Environment.ProcessId)?.StartTicks ?? 0;
 
     internal TaskDirectory At(string containerId)
     {
-        // Ids become paths: nothing but the characters of an id may get there.
+        // IDs become paths, so only ID characters are allowed.
         if (containerId.Length is 0 or > 128 || !containerId.All(char.IsAsciiLetterOrDigit))
             throw new RuntimeException(RuntimeFailure.NotFound, "there is no such task");
         return new TaskDirectory(options.Root, containerId);
@@ -23,7 +20,7 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
     internal ProcessPlan Require(string containerId) => Plan(containerId)
         ?? throw new RuntimeException(RuntimeFailure.NotFound, $"there is no task {containerId} on this node");
 
-    /// <param name="prefix">of their ids</param>
+    /// <param name="prefix">a task ID prefix</param>
     internal IEnumerable<ProcessPlan> All(string prefix = "")
     {
         if (!Directory.Exists(options.Root))
@@ -49,7 +46,7 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         if (run.ShimLives)
             return seen;
 
-        // The shim may have written it and gone between the two looks.
+        // The shim may have written the exit record and exited between the two checks.
         if (ExitRecord.Load(directory.ExitFile) is { } late)
             return Ended(seen, run, late);
         if (run.TaskLives)

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>What to run, worked out in full: the shim adds nothing to it. Kept as the file <c>spec</c>.</summary>
+/// <summary>The fully resolved process spec, stored in the file <c>spec</c>. The shim adds nothing to it.</summary>
 internal sealed record ProcessPlan
 {
     /// <summary>For a member of a pod, see <see cref="PodProcesses.IdOf"/>.</summary>
@@ -12,19 +12,15 @@ internal sealed record ProcessPlan
     /// <inheritdoc cref="ContainerObservation.Member"/>
     internal string Member { get; init; } = "";
 
-    /// <summary>The task as the cluster knows it.</summary>
+    /// <summary>The cluster-level task ID.</summary>
     internal TaskId Owner => Pod.Length > 0 ? new TaskId(Pod) : TaskId;
 
     internal required ClusterId ClusterId { get; init; }
 
-    /// <summary>
-    /// First the absolute path of what is executed: the program, or what switches user and limits for it.
-    /// </summary>
+    /// <summary>Starts with an absolute path: the program, or a wrapper that sets its user and limits.</summary>
     internal required ImmutableArray<string> Argv { get; init; }
 
-    /// <summary>
-    /// How much of <see cref="Argv"/> stands before the program: a health check is started through it too.
-    /// </summary>
+    /// <summary>The number of wrapper arguments in <see cref="Argv"/>. Health checks use the same wrapper.</summary>
     internal int PrefixLength { get; init; }
 
     internal ImmutableArray<string> Env { get; init; } = [];
@@ -83,7 +79,7 @@ internal sealed record ProcessPlan
         file.Save(path);
     }
 
-    /// <returns>null when there is none, or not a whole one</returns>
+    /// <returns>null if the file is missing or incomplete</returns>
     internal static ProcessPlan? Load(string path)
     {
         var file = FieldFile.Load(path);

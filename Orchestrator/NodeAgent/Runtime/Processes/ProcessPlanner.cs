@@ -3,15 +3,15 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Reads a container spec as one for a process. The image names a program of this host; <c>swarmnet</c> names this
-/// binary.
+/// Translates a container spec into a process plan. The image is the name of a program on this host;
+/// <c>swarmnet</c> means this binary.
 /// </summary>
 internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost cgroups, HostAccounts accounts)
 {
     private const string SelfImage = "swarmnet";
-    private const long LeastMemory = 6 << 20;
+    private const long MinMemory = 6 << 20;
 
-    /// <exception cref="RuntimeException">Rejected: the task cannot run as it asks to on this host</exception>
+    /// <exception cref="RuntimeException">Rejected: this host cannot run the task as specified</exception>
     internal ProcessPlan Plan(RuntimeTask task, SpacePlan space, ImmutableArray<PortConfig> ports)
     {
         var spec = task.Container;
@@ -71,7 +71,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return [program!, .. words[1..]];
     }
 
-    /// <returns>null: the daemon's own, for whom nothing is switched</returns>
+    /// <returns>null if the task runs as the daemon's user</returns>
     /// <exception cref="RuntimeException">Rejected: there is no such user, or the daemon may not switch</exception>
     internal HostAccount? Account(ContainerSpec spec)
     {
@@ -108,12 +108,12 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
                 merged[variable[..split]] = variable[(split + 1)..];
         }
 
-        // Leftovers are recognized by it.
+        // Identifies leftover processes, so the spec must not override it.
         merged["SWARMNET_TASK_ID"] = task.TaskId.Value;
         return [.. merged.Select(pair => $"{pair.Key}={pair.Value}")];
     }
 
-    /// <summary>Services of systemd find theirs by the second name.</summary>
+    /// <summary><c>CREDENTIALS_DIRECTORY</c> is the systemd convention for secrets.</summary>
     private static IEnumerable<string> FolderVariables(TaskFolder? files)
     {
         if (files is { Secrets.IsEmpty: false })
@@ -125,7 +125,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             yield return $"SWARMNET_CONFIGS={files.ConfigsPath}";
     }
 
-    /// <summary>The task listens on the very port that its users know inside.</summary>
+    /// <summary>In its own network namespace, the task listens directly on the target port.</summary>
     private static PortConfig Own(PortConfig port) => port with { Published = port.Target, HostIp = "" };
 
     private static string Directory(ContainerSpec spec, SpacePlan space)
@@ -137,9 +137,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return directory;
     }
 
-    /// <summary>
-    /// The standard tools (util-linux) change user and limits of themselves, then become the program.
-    /// </summary>
+    /// <summary>Builds a wrapper of util-linux tools that set the user and limits, then exec the program.</summary>
     private static ImmutableArray<string> Prefix(ContainerSpec spec, HostAccount? account)
     {
         var prefix = ImmutableArray.CreateBuilder<string>();
@@ -158,7 +156,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return prefix.ToImmutable();
     }
 
-    /// <summary><see cref="TaskAccount"/> reads the account back from these words.</summary>
+    /// <summary><see cref="TaskAccount"/> parses the account back from these arguments.</summary>
     internal static ImmutableArray<string> SwitchTo(HostAccount account) =>
     [
         Tool("setpriv", "a user"), $"--reuid={account.User}", $"--regid={account.Group}",
@@ -199,13 +197,13 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         if (test is [] or ["NONE", ..])
             return [];
         if (!space.IsHost)
-            Tool(SpaceEntry.Program, "a health check in its namespaces");
+            Tool(NamespaceEntry.Program, "a health check in its namespaces");
         return test;
     }
 
     private static void CheckLimits(ResourceLimits limits)
     {
-        if (limits.MemoryBytes is > 0 and < LeastMemory)
+        if (limits.MemoryBytes is > 0 and < MinMemory)
             Unsupported.Reject("the memory limit of a task must be at least 6 MiB");
     }
 }

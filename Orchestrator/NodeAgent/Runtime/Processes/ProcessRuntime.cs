@@ -6,8 +6,8 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// The runtime of a host without Docker: a task is a process group of its own under a <see cref="Shim"/>. All memory is
-/// in the tasks' directories; this object may be dropped and made anew at any moment.
+/// The runtime for hosts without Docker: each task is a process group under a <see cref="Shim"/>. All state is in
+/// the task directories, so this object can be recreated at any time.
 /// </summary>
 public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 {
@@ -18,7 +18,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly SpacePlanner _spaces;
     private readonly ProcessVolumes _volumes;
     private readonly MountPlanner _mounts;
-    private readonly TaskEnding _ending;
+    private readonly TaskStopper _ending;
     private readonly ChangeFeed _feed;
     private readonly HealthMonitor _health;
     private readonly ShimLauncher _launcher;
@@ -34,7 +34,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         _spaces = new SpacePlanner(_states);
         _volumes = new ProcessVolumes(options.VolumeRoot, time);
         _mounts = new MountPlanner(_volumes, _states);
-        _ending = new TaskEnding(_states, time);
+        _ending = new TaskStopper(_states, time);
         _feed = new ChangeFeed(options.Root, time);
         _health = new HealthMonitor(_feed, time);
         _launcher = new ShimLauncher(options, time);
@@ -55,7 +55,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var id = task.TaskId.Value;
         await _mounts.GiveExistingToGroupAsync(task, ct);
 
-        // One at a time: two tasks must not be promised the same port.
+        // Serialized, so that two tasks cannot be assigned the same port.
         await _planning.WaitAsync(ct);
         try
         {
@@ -101,11 +101,11 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         {
             _spaces.RequireOwner(plan.Space);
             _volumes.Verify(plan.Space.Mounts);
-            var complaint = await _launcher.LaunchAsync(_states.At(containerId), plan, ct);
+            var shimError = await _launcher.LaunchAsync(_states.At(containerId), plan, ct);
             seen = _states.Observe(plan);
             if (seen.State == ContainerState.Created)
                 throw new RuntimeException(RuntimeFailure.Unavailable,
-                    $"the supervisor of the task did not start: {complaint}");
+                    $"the supervisor of the task did not start: {shimError}");
             Started(containerId, seen.Pid);
         }
 
@@ -121,7 +121,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             {
                 await _health.RemoveAsync(containerId);
                 await _ending.WaitForShimAsync(plan, ct);
-                TaskEnding.KillLeftovers(plan);
+                TaskStopper.KillLeftovers(plan);
                 new PodProcesses(_states).Reset(containerId);
             }
         await StartAsync(containerId, ct);
@@ -129,7 +129,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 
     public async Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct)
     {
-        // A start under way comes first; the grace period itself holds up nobody.
+        // Wait for a start in progress, but do not hold the lock during the grace period.
         (await _gates.EnterAsync(containerId, ct)).Dispose();
         if (_states.Plan(containerId) is { } plan)
             await _ending.StopAsync(plan, grace, ct);
@@ -142,12 +142,12 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
             return;
         await _health.RemoveAsync(containerId);
         await _ending.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
-        TaskEnding.KillLeftovers(plan);
+        TaskStopper.KillLeftovers(plan);
         await _ending.WaitForShimAsync(plan, ct);
         var directory = _states.At(containerId);
         try
         {
-            // First what makes it a task: a removal that is cut short leaves nothing that could be taken for one.
+            // Delete the spec first, so that an interrupted removal leaves nothing that looks like a task.
             File.Delete(directory.SpecFile);
             Directory.Delete(directory.Path, recursive: true);
             File.Delete(directory.MarkFile);
@@ -158,7 +158,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
     }
 
-    public async Task<CommandEnd> ExecuteAsync(
+    public async Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         var plan = _states.Require(containerId);
@@ -209,7 +209,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         return Task.FromResult(TaskUsage.Read(plan, run));
     }
 
-    /// <summary>Nothing here knows networks but the tasks' own namespaces.</summary>
+    /// <summary>This runtime has no network objects, only per-task namespaces.</summary>
     public Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) => Task.CompletedTask;
 
     public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
@@ -247,7 +247,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 
     public Task WatchVolumesAsync(Action changed, CancellationToken ct) => _volumes.WatchAsync(changed, ct);
 
-    /// <summary>The tasks go on; only the health checks end.</summary>
+    /// <summary>Stops the health checks. The tasks keep running.</summary>
     public async ValueTask DisposeAsync()
     {
         await _health.DisposeAsync();

@@ -1,16 +1,16 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <param name="DataDir">of the daemon; tasks are kept under <c>processes/</c> in it</param>
+/// <param name="DataDir">the daemon's data directory; tasks are kept under <c>processes/</c></param>
 /// <param name="ClusterId">only tasks of this cluster are ours</param>
-/// <param name="SelfPath">this very binary: it is every task's supervisor, and the image <c>swarmnet</c></param>
+/// <param name="SelfPath">this binary, used as each task's supervisor and as the image <c>swarmnet</c></param>
 public sealed record ProcessRuntimeOptions(string DataDir, ClusterId ClusterId, string SelfPath)
 {
-    /// <summary>How often every task is looked at, in case the kernel's notice of a change was lost.</summary>
+    /// <summary>How often all tasks are inspected, in case an inotify event was lost.</summary>
     public TimeSpan SweepPeriod { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Puts a task's process on its networks: the task, a process or thread that is where the task will be, what its
-    /// networks' attachments say.
+    /// Attaches a task to its networks. Arguments: the task, the ID of a process or thread in its network namespace,
+    /// and the network attachments.
     /// </summary>
     public Func<TaskId, int, ImmutableArray<string>, CancellationToken, Task> JoinNetworks { get; init; } =
         (_, _, _, _) => throw new RuntimeException(RuntimeFailure.Rejected,

@@ -21,10 +21,7 @@ internal static class ProgramPath
         return null;
     }
 
-    /// <summary>
-    /// The name in an image reference, without digest and tag: <c>registry:5000/a/b:tag</c> gives all before
-    /// <c>:tag</c>.
-    /// </summary>
+    /// <summary>Strips digest and tag: <c>registry:5000/a/b:tag</c> becomes <c>registry:5000/a/b</c>.</summary>
     internal static string FromImage(string image)
     {
         var digest = image.IndexOf('@', StringComparison.Ordinal);

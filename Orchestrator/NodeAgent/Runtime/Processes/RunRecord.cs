@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Which process a task is. A pid alone is not enough: the kernel gives it to another process later, so the moment it
-/// began (clock ticks since boot) and the boot go with it.
+/// Identifies a task's process. The kernel reuses PIDs, so the record includes the start time (clock ticks since
+/// boot) and the boot ID.
 /// </summary>
 internal sealed record RunRecord(int Pid, long PidStart, int ShimPid, long ShimStart)
 {

@@ -3,13 +3,12 @@ using System.ComponentModel;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// The parent of one task: <c>swarmnet task-shim DIRECTORY</c>. It lives as long as the task does, in a session of its
-/// own, so that a daemon that is killed, restarted or replaced costs the task nothing: output is still read, the true
-/// exit code still known.
+/// The parent process of one task: <c>swarmnet task-shim DIRECTORY</c>. It runs in its own session for the task's
+/// lifetime, so output and exit code are still captured when the daemon is killed, restarted or upgraded.
 /// <para>
-/// A shell could do this in a tenth of the memory, but it can neither stamp and rotate the log nor pass on every
-/// variable name (<c>a.b=c</c>). So it is this binary, without host, thread pool, JSON or event loop: two threads, both
-/// asleep.
+/// A shell would need a tenth of the memory, but cannot timestamp and rotate the log or pass on every variable name
+/// (<c>a.b=c</c>). The shim is therefore this binary with two blocking threads, and no generic host, thread pool,
+/// JSON or event loop.
 /// </para>
 /// </summary>
 public static class Shim
@@ -17,7 +16,7 @@ public static class Shim
     internal const int NotFound = 127;
     internal const int NotExecutable = 126;
 
-    /// <summary>Never the victim of a lack of memory that its task causes.</summary>
+    /// <summary>Keeps the OOM killer from choosing the shim when its task exhausts memory.</summary>
     private const int ProtectedOomScore = -900;
 
     private const int NoSuchFile = 2;
@@ -28,8 +27,8 @@ public static class Shim
     private static int Run(TaskDirectory directory, TimeProvider time)
     {
         ShimProcess.Detach();
-        using var single = AwaitTurn(directory);
-        if (single is null)
+        using var lockFile = AcquireLock(directory);
+        if (lockFile is null)
             return 0;
         if (ProcessPlan.Load(directory.SpecFile) is not { } plan)
             return 1;
@@ -56,11 +55,11 @@ public static class Shim
         return 0;
     }
 
-    /// <returns>false when it is not to start now; nothing of it is left</returns>
+    /// <returns>false if the start was abandoned; nothing is left running</returns>
     private static bool Start(
         TaskDirectory directory, ProcessPlan plan, TaskCgroup cgroup, OutputPump pump, TimeProvider time)
     {
-        var started = new TaskSpace(plan.Space, directory).Run(() =>
+        var started = new TaskNamespaces(plan.Space, directory).Run(() =>
         {
             if (!Directory.Exists(plan.Directory))
                 throw new Win32Exception(0, $"there is no directory {plan.Directory}");
@@ -88,7 +87,7 @@ public static class Shim
         }
         catch (IOException)
         {
-            // A task that nobody could find again must not run.
+            // Without a run record, the daemon could not find the task again.
             ShimProcess.KillRest(pid, cgroup);
             throw;
         }
@@ -96,20 +95,20 @@ public static class Shim
 
     private static void Watch(TaskDirectory directory, TaskCgroup cgroup, OutputPump pump, TimeProvider time)
     {
-        // Tells the daemon, which waits for the end of our output, that the task runs.
+        // Closing the output signals to the daemon that the task is running.
         ShimProcess.Silence();
         var pid = RunRecord.Load(directory.RunFile)?.Pid ?? 0;
         var code = ShimProcess.AwaitExit(pid);
         var finished = time.GetUtcNow();
         ShimProcess.KillRest(pid, cgroup);
         pump.Finish();
-        Keep(new ExitRecord(code) { OutOfMemory = cgroup.OutOfMemory(), FinishedAt = finished }, directory);
+        SaveExit(new ExitRecord(code) { OutOfMemory = cgroup.OutOfMemory(), FinishedAt = finished }, directory);
         cgroup.Remove();
         directory.Mark();
     }
 
-    /// <summary>The exit code is known only here: a full disk is waited for.</summary>
-    private static void Keep(ExitRecord exit, TaskDirectory directory)
+    /// <summary>Only the shim knows the exit code, so it retries while the disk is full.</summary>
+    private static void SaveExit(ExitRecord exit, TaskDirectory directory)
     {
         while (directory.Exists)
         {
@@ -137,26 +136,26 @@ public static class Shim
         return 0;
     }
 
-    /// <returns>null when the task was started once already: it never is twice</returns>
-    private static FileStream? AwaitTurn(TaskDirectory directory)
+    /// <returns>null if the task was already started; it is never started twice</returns>
+    private static FileStream? AcquireLock(TaskDirectory directory)
     {
         while (true)
         {
-            var single = TryLock(directory.LockFile);
+            var lockFile = TryLock(directory.LockFile);
             if (File.Exists(directory.RunFile) || File.Exists(directory.ExitFile) || !directory.Exists)
             {
-                single?.Dispose();
+                lockFile?.Dispose();
                 return null;
             }
 
-            // Another one is at it: what it comes to is what our daemon waits for.
-            if (single is not null)
-                return single;
+            // If another shim holds the lock, wait: the daemon needs the outcome of that start.
+            if (lockFile is not null)
+                return lockFile;
             ShimProcess.Pause(milliseconds: 10);
         }
     }
 
-    /// <summary>The kernel drops the lock with the process, however that ends.</summary>
+    /// <summary>The kernel releases the lock when the process exits for any reason.</summary>
     private static FileStream? TryLock(string path)
     {
         try

@@ -6,8 +6,8 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <summary>Starts the shim of a task.</summary>
 internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider time)
 {
-    private const int LongestComplaint = 4096;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private const int MaxErrorLength = 4096;
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
     private static readonly byte[] Go = [(byte)'g'];
 
     /// <summary>
@@ -21,28 +21,28 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         ("DOTNET_EnableDiagnostics", "0"), ("DOTNET_DbgEnableMiniDump", "0"),
     ];
 
-    /// <summary>Completes when the shim has started the task or has failed to: its files tell which.</summary>
-    /// <returns>what the shim complained of; empty as a rule</returns>
+    /// <summary>Completes when the shim has started the task or failed to. Its files record the outcome.</summary>
+    /// <returns>the shim's error output; normally empty</returns>
     /// <exception cref="RuntimeException">the task cannot join its networks; it was not started</exception>
     internal async Task<string> LaunchAsync(TaskDirectory directory, ProcessPlan plan, CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        using var timeout = new CancellationTokenSource(StartTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         using var process = ChildProcess.Start(StartInfo(options.SelfPath, "task-shim", directory));
         try
         {
-            // The shim closes both when the task runs; it writes nothing more unless it crashes.
-            var complaint = ReadAsync(process.Errors, either.Token);
+            // The shim closes stdout and stderr once the task runs. It writes nothing more unless it crashes.
+            var errorText = ReadAsync(process.Errors, either.Token);
             if (await process.Output.ReadLineAsync(either.Token) is { } thread)
             {
-                patience.CancelAfter(Timeout.InfiniteTimeSpan);
+                timeout.CancelAfter(Timeout.InfiniteTimeSpan);
                 await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Space.Attachments, ct);
-                patience.CancelAfter(Patience);
+                timeout.CancelAfter(StartTimeout);
                 // The shim waits for this byte, and exits if its input is closed without it.
                 await process.Input.WriteAsync(Go, either.Token);
             }
             await process.Output.ReadToEndAsync(either.Token);
-            return await complaint;
+            return await errorText;
         }
         catch (IOException)
         {
@@ -50,13 +50,13 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return $"the supervisor of the task did not respond within {Patience.TotalSeconds} seconds";
+            return $"the supervisor of the task did not respond within {StartTimeout.TotalSeconds} seconds";
         }
     }
 
     private static async Task<string> ReadAsync(StreamReader errors, CancellationToken ct)
     {
-        var text = new char[LongestComplaint];
+        var text = new char[MaxErrorLength];
         return new string(text, 0, await errors.ReadBlockAsync(text, ct)).Trim();
     }
 

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>What the shim asks of the kernel.</summary>
+/// <summary>Process-level system calls of the shim.</summary>
 internal static class ShimProcess
 {
     /// <summary>022 in octal: what programs expect; the daemon's own mask is stricter.</summary>
@@ -10,14 +10,12 @@ internal static class ShimProcess
 
     private static readonly int[] EndingSignals = [1, 2, 3, 15];
 
-    /// <summary>
-    /// How long a process that cannot be killed (it hangs in the kernel) may keep the exit code from being written.
-    /// </summary>
-    private static readonly TimeSpan KillPatience = TimeSpan.FromSeconds(5);
+    /// <summary>How long an unkillable process (stuck in the kernel) may delay writing the exit code.</summary>
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Leaves the daemon's session, drops what it may have left open, outlives signals meant for it, and becomes the
-    /// parent of whatever the task abandons, so that none of it is lost sight of.
+    /// Leaves the daemon's session, closes inherited descriptors and ignores termination signals. Becomes a
+    /// subreaper, so that the task's orphaned processes can still be tracked.
     /// </summary>
     internal static void Detach()
     {
@@ -32,13 +30,11 @@ internal static class ShimProcess
                 _ = LibC.close(fd);
     }
 
-    /// <summary>Everything this runtime opens closes on exec: what does not came from the parent.</summary>
+    /// <summary>.NET opens everything with close-on-exec, so any other descriptor came from the parent.</summary>
     private static bool IsInherited(int fd) =>
         LibC.fcntl(fd, LibC.F_GETFD, 0) is >= 0 and var flags && (flags & LibC.FD_CLOEXEC) == 0;
 
-    /// <summary>
-    /// Points standard input, output and error to nothing, and the copies that the managed runtime keeps of them.
-    /// </summary>
+    /// <summary>Redirects stdin, stdout, stderr and .NET's duplicates of them to <c>/dev/null</c>.</summary>
     internal static void Silence()
     {
         using var nothing = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
@@ -64,15 +60,13 @@ internal static class ShimProcess
         }
     }
 
-    /// <summary>
-    /// What the task leaves behind ends with it; killed parents hand their children to us, until there are none.
-    /// </summary>
+    /// <summary>Kills the task's remaining processes. Orphans are reparented to the shim and killed too.</summary>
     internal static void KillRest(int pid, TaskCgroup cgroup)
     {
         _ = LibC.kill(-pid, LibC.SIGKILL);
         cgroup.Kill();
         var begin = Environment.TickCount64;
-        while (Environment.TickCount64 - begin < KillPatience.TotalMilliseconds)
+        while (Environment.TickCount64 - begin < KillTimeout.TotalMilliseconds)
         {
             while (LibC.waitpid(-1, out _, LibC.WNOHANG) > 0)
                 continue;

@@ -1,36 +1,36 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Whose network a task has.</summary>
+/// <summary>Which network namespace a task uses.</summary>
 internal enum SpaceKind
 {
-    /// <summary>The host's, with its files.</summary>
+    /// <summary>The host's namespace, with the host's resolver and hosts files.</summary>
     Host,
 
-    /// <summary>A network of its own, which is joined to the cluster's networks before the program starts.</summary>
+    /// <summary>Its own namespace, attached to the cluster's networks before the program starts.</summary>
     Joined,
 
-    /// <summary>A network of its own that leads nowhere.</summary>
+    /// <summary>Its own namespace, with loopback only.</summary>
     Alone,
 
-    /// <summary>The network of another task of this host, with its names.</summary>
+    /// <summary>The namespace and DNS configuration of another task on this host.</summary>
     Shared,
 }
 
-/// <summary>The network of a task, and the files that go with it.</summary>
+/// <summary>A task's network namespace, DNS files and mounts.</summary>
 internal sealed record SpacePlan(SpaceKind Kind)
 {
     internal static readonly SpacePlan OfHost = new(SpaceKind.Host);
 
-    /// <summary>What the joiner is told.</summary>
+    /// <summary>Passed to the callback that attaches the task to its networks.</summary>
     internal ImmutableArray<string> Attachments { get; init; } = [];
 
-    /// <summary>To be <c>/etc/resolv.conf</c>; empty: the host's.</summary>
+    /// <summary>Mounted at <c>/etc/resolv.conf</c>; empty to use the host's.</summary>
     internal string ResolverFile { get; init; } = "";
 
     /// <summary>Lines of <c>/etc/hosts</c>.</summary>
     internal ImmutableArray<string> Hosts { get; init; } = [];
 
-    /// <summary>Id of the task whose network it is.</summary>
+    /// <summary>The ID of the task that owns the shared network namespace.</summary>
     internal string Owner { get; init; } = "";
 
     internal ImmutableArray<MountPlan> Mounts { get; init; } = [];

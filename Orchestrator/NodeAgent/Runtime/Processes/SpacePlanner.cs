@@ -2,19 +2,19 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Decides whose network a task gets on a host without containers.</summary>
+/// <summary>Chooses the network namespace of a process task.</summary>
 internal sealed class SpacePlanner(ProcessObserver states)
 {
-    private const string AddressWord = "addr@";
+    private const string AddressPrefix = "addr@";
 
     /// <exception cref="RuntimeException">
-    /// Rejected: this host cannot give it; NotYet: it is another task's, which is not there yet
+    /// Rejected: unsupported on this host; NotYet: the task that owns the shared network does not exist yet
     /// </exception>
     internal SpacePlan Plan(RuntimeTask task)
     {
         var shared = task.Shared.FirstOrDefault(source => source.Dependency.Network);
         if (shared is not null)
-            return OfOther(shared);
+            return SharedWith(shared);
         if (!task.Networks.IsEmpty)
             return Joined(task);
         return task.NodeNetwork switch
@@ -27,7 +27,7 @@ internal sealed class SpacePlanner(ProcessObserver states)
         };
     }
 
-    /// <exception cref="RuntimeException">NotYet: the task whose network it is does not run</exception>
+    /// <exception cref="RuntimeException">NotYet: the task that owns the shared network is not running</exception>
     internal void RequireOwner(SpacePlan space)
     {
         if (space.Kind == SpaceKind.Shared
@@ -37,7 +37,7 @@ internal sealed class SpacePlanner(ProcessObserver states)
                 $"waiting for task {space.Owner} to run on this node: this task shares its network");
     }
 
-    private SpacePlan OfOther(SharedSource shared)
+    private SpacePlan SharedWith(SharedSource shared)
     {
         var owner = states.Plan(shared.TaskId.Value) ?? throw new RuntimeException(
             RuntimeFailure.NotYet,
@@ -60,7 +60,7 @@ internal sealed class SpacePlanner(ProcessObserver states)
                 + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
         var addresses = task.Networks.Select(network => network.Attachment.Split(' ')
-            .FirstOrDefault(word => word.StartsWith(AddressWord, StringComparison.Ordinal))?[AddressWord.Length..]);
+            .FirstOrDefault(word => word.StartsWith(AddressPrefix, StringComparison.Ordinal))?[AddressPrefix.Length..]);
         return new SpacePlan(SpaceKind.Joined)
         {
             Attachments = [.. task.Networks.Select(network => network.Attachment)],
@@ -76,8 +76,8 @@ internal sealed class SpacePlanner(ProcessObserver states)
     }
 
     /// <summary>
-    /// As in a container. The host's own file would hide services behind names that it has, and call the task by an
-    /// address of the host.
+    /// Builds a container-style hosts file. The host's own file could shadow service names, and would resolve the
+    /// task's hostname to a host address.
     /// </summary>
     private static ImmutableArray<string> Hosts(RuntimeTask task, string? address) =>
     [

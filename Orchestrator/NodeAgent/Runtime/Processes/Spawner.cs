@@ -5,10 +5,10 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Starts a program as the leader of a session and process group of its own, with default signals, with no file
-/// descriptor but 0, 1 and 2. <c>posix_spawn</c> and not <see cref="System.Diagnostics.Process"/>, which can do neither
-/// of the first two, and not <c>fork</c>, which a managed process cannot survive. It runs in the caller's directory: to
-/// set another one needs a newer C library than some supported hosts have.
+/// Starts a program as leader of a new session and process group, with default signals and only descriptors 0 to 2.
+/// Uses <c>posix_spawn</c>: <see cref="System.Diagnostics.Process"/> cannot create a session or reset signals, and
+/// <c>fork</c> is unsafe in a managed process. The program inherits the working directory, because setting another
+/// needs a newer C library than some supported hosts have.
 /// </summary>
 internal static class Spawner
 {

@@ -3,8 +3,8 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// The control groups of one task. A group that is missing or cannot be written is left out: the daemon has said so
-/// when it accepted the task.
+/// The cgroups of one task. Missing or unwritable groups are skipped; the daemon logged a warning when it accepted
+/// the task.
 /// </summary>
 internal sealed class TaskCgroup(ImmutableArray<string> groups)
 {
@@ -29,13 +29,13 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     /// <summary>
-    /// Runs <paramref name="spawn"/> on this thread inside the groups, so that what it starts is born there: moved
-    /// afterwards, a child that forks at once would escape. Our own threads count while they are there, so the limit of
-    /// processes has room for them until they have left.
+    /// Runs <paramref name="spawn"/> on this thread inside the cgroups, so that the child starts in them. If moved
+    /// afterwards, a child that forks immediately would escape. The shim's threads count against the PID limit, so
+    /// the limit is raised until they leave.
     /// </summary>
     internal int Inside(ResourceLimits limits, Func<int> spawn)
     {
-        var homes = Homes();
+        var originals = CurrentGroups();
         foreach (var group in groups)
             Enter(IsUnified(group), PathOf(group));
         LimitProcesses(limits, unified => unified ? Directory.GetFileSystemEntries("/proc/self/task").Length : 1);
@@ -45,8 +45,8 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         }
         finally
         {
-            foreach (var home in homes)
-                Enter(IsUnified(home), PathOf(home));
+            foreach (var original in originals)
+                Enter(IsUnified(original), PathOf(original));
             LimitProcesses(limits, _ => 0);
         }
     }
@@ -66,7 +66,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         Counter($"{PathOf(group)}/memory.events", "oom_kill ") > 0
         || Counter($"{PathOf(group)}/memory.oom_control", "oom_kill ") > 0);
 
-    /// <summary>Only empty groups can go; a group with a process in it stays.</summary>
+    /// <summary>Removes the cgroups that are empty.</summary>
     internal void Remove()
     {
         foreach (var group in groups)
@@ -82,7 +82,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         }
     }
 
-    /// <returns>null where the groups do not tell</returns>
+    /// <returns>null if the cgroups do not report it</returns>
     internal long? CpuNanoseconds() => First("cpuacct.usage", "") ?? First("cpu.stat", "usage_usec ") * 1000;
 
     /// <inheritdoc cref="CpuNanoseconds"/>
@@ -102,7 +102,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         return null;
     }
 
-    /// <summary>The task's own, without its supervisor; null where there is no group.</summary>
+    /// <summary>The task's processes, excluding its supervisor; null if there is no cgroup.</summary>
     internal List<ProcEntry>? Processes() => groups.IsEmpty || !File.Exists($"{PathOf(groups[0])}/cgroup.procs")
         ? null
         : [.. Pids(groups[0]).Select(ProcFiles.Read).OfType<ProcEntry>()];
@@ -121,12 +121,12 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         }
     }
 
-    private void LimitProcesses(ResourceLimits limits, Func<bool, int> guests)
+    private void LimitProcesses(ResourceLimits limits, Func<bool, int> shimThreads)
     {
         if (limits.Pids <= 0)
             return;
         foreach (var group in groups)
-            TryWrite($"{PathOf(group)}/pids.max", (limits.Pids + guests(IsUnified(group))).ToString());
+            TryWrite($"{PathOf(group)}/pids.max", (limits.Pids + shimThreads(IsUnified(group))).ToString());
     }
 
     private static void Limit(string path, ResourceLimits limits)
@@ -142,33 +142,33 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         TryWrite($"{path}/cpu.cfs_quota_us", quota.ToString());
     }
 
-    /// <summary>Together with swap: a task that needs more is ended, and does not drag on on the disk.</summary>
+    /// <summary>The limit includes swap, so a task that exceeds it is killed instead of swapping.</summary>
     private static void LimitMemory(string path, string bytes)
     {
         if (TryWrite($"{path}/memory.max", bytes))
             TryWrite($"{path}/memory.swap.max", "0");
         else if (TryWrite($"{path}/memory.limit_in_bytes", bytes))
-            TryWrite($"{path}/memory.memsw.limit_in_bytes", bytes); // both together
+            TryWrite($"{path}/memory.memsw.limit_in_bytes", bytes); // memory plus swap
     }
 
-    /// <summary>Where this process is now, in the hierarchies of the task's groups.</summary>
-    private List<string> Homes()
+    /// <summary>This process's current cgroups in the hierarchies that the task uses.</summary>
+    private List<string> CurrentGroups()
     {
         var lines = ProcFiles.TryRead("/proc/self/cgroup").Split('\n').Select(line => line.Split(':', 3)).ToList();
-        var homes = new List<string>();
+        var originals = new List<string>();
         foreach (var group in groups)
         {
             var controller = group[..group.IndexOf(':', StringComparison.Ordinal)];
             var mount = MountOf(PathOf(group));
             var line = lines.Find(parts => parts.Length == 3 && parts[1].Split(',').Contains(controller));
             if (line is not null)
-                homes.Add($"{controller}:{mount}{line[2].TrimEnd('/')}");
+                originals.Add($"{controller}:{mount}{line[2].TrimEnd('/')}");
         }
 
-        return homes;
+        return originals;
     }
 
-    /// <summary>The topmost group above.</summary>
+    /// <summary>The root cgroup of the path's hierarchy.</summary>
     private static string MountOf(string path)
     {
         while (Path.GetDirectoryName(path) is { } parent && File.Exists($"{parent}/cgroup.procs"))
@@ -176,9 +176,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         return path;
     }
 
-    /// <summary>
-    /// Separate hierarchies move one thread, which is enough for its children; the unified one moves whole processes.
-    /// </summary>
+    /// <summary>cgroup v1 moves one thread, which is enough for its children; v2 moves the whole process.</summary>
     private static void Enter(bool unified, string path)
     {
         var thread = Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget);

@@ -5,19 +5,18 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Runs a command on the host, in a task's network, environment, directory and user.</summary>
-/// <param name="pid">of the task</param>
 internal sealed class TaskCommand(ProcessPlan plan, int pid)
 {
-    /// <summary>With all that it has started, it is killed when it takes longer.</summary>
+    /// <summary>On timeout, kills the command and its descendants.</summary>
     /// <exception cref="System.ComponentModel.Win32Exception">there is no such program</exception>
-    internal async Task<CommandEnd> RunAsync(
+    internal async Task<ExecResult> RunAsync(
         ImmutableArray<string> command, TimeSpan limit, TimeProvider time, CancellationToken ct)
     {
-        using var mounts = plan.Space.IsHost ? null : TaskSpace.OpenTrustedMounts(pid);
+        using var mounts = plan.Space.IsHost ? null : TaskNamespaces.OpenTrustedMounts(pid);
         using var process = ChildProcess.Start(StartInfo(command, mounts));
         var output = new OutputTail();
         var code = await process.RunAsync("", ReadAsync, limit, time, ct);
-        return new CommandEnd(code, output.Text);
+        return new ExecResult(code, output.Text);
 
         Task ReadAsync(CancellationToken token) => Task.WhenAll(
             output.AddAllAsync(process.Output.BaseStream, token), output.AddAllAsync(process.Errors.BaseStream, token));
@@ -26,7 +25,7 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     private ProcessStartInfo StartInfo(ImmutableArray<string> command, SafeFileHandle? mounts)
     {
         var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
-        var entry = plan.Space.IsHost ? [] : SpaceEntry.Into(pid, mounts, plan.Directory);
+        var entry = plan.Space.IsHost ? [] : NamespaceEntry.Into(pid, mounts, plan.Directory);
         ImmutableArray<string> words = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
         var start = ChildProcess.Piped(words[0], words[1..]);
         start.WorkingDirectory = plan.Space.IsHost ? plan.Directory : "/";
@@ -35,7 +34,7 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
             if (variable.IndexOf('=', StringComparison.Ordinal) is var split and > 0)
                 start.Environment[variable[..split]] = variable[(split + 1)..];
 
-        // What a command leaves behind is not the task's to be recognized by.
+        // Processes that the command leaves behind must not be identified as the task's.
         start.Environment.Remove("SWARMNET_TASK_ID");
         return start;
     }

@@ -1,8 +1,8 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Where everything about one task is kept, so that any daemon, now or later, finds it: <c>spec</c> by the daemon, the
-/// rest by the shim, each file written whole. <c>run</c> says that it was started once, <c>exit</c> that it has ended.
+/// A task's state on disk, which survives daemon restarts. The daemon writes <c>spec</c> and the shim writes the
+/// rest, each file atomically. <c>run</c> marks the task as started, and <c>exit</c> as exited.
 /// </summary>
 internal sealed class TaskDirectory(string root, string taskId)
 {
@@ -28,7 +28,7 @@ internal sealed class TaskDirectory(string root, string taskId)
 
     internal static string MarkDirectory(string root) => System.IO.Path.Combine(root, ".changes");
 
-    /// <summary>Logs count up, so that a reader never sees one renamed under it.</summary>
+    /// <summary>Rotation uses increasing numbers, so a file is never renamed while being read.</summary>
     internal string LogFile(int number) => File($"log.{number}");
 
     /// <summary>The numbers of the log files that exist, ascending.</summary>

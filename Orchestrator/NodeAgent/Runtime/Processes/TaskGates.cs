@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>One call at a time for each task; a fixed number of gates, so that ids leave nothing behind.</summary>
+/// <summary>Serializes calls per task. The locks are striped, so there is no per-task state to clean up.</summary>
 internal sealed class TaskGates
 {
     private readonly ImmutableArray<SemaphoreSlim> _gates = [.. Enumerable.Range(0, 64)

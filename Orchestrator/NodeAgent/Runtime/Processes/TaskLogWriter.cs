@@ -5,10 +5,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Writes what a task prints, one text line an entry: <c>2026-01-31T10:20:30.1234567Z stdout F text</c>, as Kubernetes
-/// nodes keep their logs; <c>P</c> instead of <c>F</c> marks a piece that has no line end. A full file is followed by
-/// the next number and the oldest goes. A disk that is full costs lines, never the task: the loss is written down once
-/// there is room.
+/// Writes task output in the Kubernetes CRI log format: <c>2026-01-31T10:20:30.1234567Z stdout F text</c>.
+/// <c>P</c> instead of <c>F</c> marks a partial line. When a file is full, the next number is opened and the oldest
+/// file is deleted. A full disk drops lines but never fails the task; the loss is logged once there is space.
 /// </summary>
 internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, TimeProvider time) : IDisposable
 {
@@ -49,7 +48,7 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         Flush();
     }
 
-    /// <summary>What the task printed last without a line end.</summary>
+    /// <summary>Writes any unterminated last lines.</summary>
     internal void Finish()
     {
         if (_stdout.Length > 0)
@@ -139,7 +138,7 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
             return File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
     }
 
-    /// <summary>The begin of a line whose end has not come yet; its buffer grows only when a line needs it.</summary>
+    /// <summary>Buffers an unterminated line. The buffer grows on demand.</summary>
     private sealed class PartialLine
     {
         private byte[] _bytes = new byte[1024];

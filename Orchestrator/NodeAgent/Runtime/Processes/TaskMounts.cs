@@ -188,5 +188,5 @@ internal sealed class TaskMounts(TaskDirectory directory)
     private static void Mount(string source, string target, uint flags, string what) =>
         Check(LibC.mount(source, target, null, flags, null), what);
 
-    private static void Check(int result, string what) => TaskSpace.Check(result, what);
+    private static void Check(int result, string what) => TaskNamespaces.Check(result, what);
 }

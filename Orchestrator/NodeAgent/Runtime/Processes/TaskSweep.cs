@@ -3,14 +3,14 @@ using System.ComponentModel;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// The slow look at every task: finds changes that nobody reported, ends tasks whose shim was killed, and sees to the
-/// files of those with a network of their own.
+/// The periodic inspection of all tasks. It finds unreported changes, kills tasks whose shim was killed, and restores
+/// the resolver and hosts mounts of tasks with their own network.
 /// </summary>
 internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, ContainerObservation> observe)
 {
     private Dictionary<string, ContainerObservation> _last = new(StringComparer.Ordinal);
 
-    /// <returns>the tasks that are not as they were at the last look</returns>
+    /// <returns>the tasks that changed since the previous sweep</returns>
     internal IEnumerable<string> Changed()
     {
         var now = new Dictionary<string, ContainerObservation>(StringComparer.Ordinal);
@@ -19,9 +19,8 @@ internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, Contai
             var seen = observe(plan);
             if (seen is { State: ContainerState.Running, Error.Length: > 0 })
             {
-                // Nobody reads its output or would learn how it ends: it is as good as lost, and must not run beside
-                // its replacement.
-                TaskEnding.KillLeftovers(plan);
+                // Without a shim, the task's output and exit code are lost. It must not run beside its replacement.
+                TaskStopper.KillLeftovers(plan);
                 seen = observe(plan);
             }
             else if (seen.State == ContainerState.Running)
@@ -41,11 +40,11 @@ internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, Contai
     {
         try
         {
-            new TaskSpace(plan.Space, states.At(plan.TaskId.Value)).KeepFiles(pid);
+            new TaskNamespaces(plan.Space, states.At(plan.TaskId.Value)).KeepFiles(pid);
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
-            // It has just ended; if not, the next look makes another try.
+            // The task probably just exited. Otherwise the next sweep retries.
         }
     }
 

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>What a running task uses: its control groups tell, else the sum over its processes.</summary>
+/// <summary>Reads a task's resource usage from its cgroups, or else sums it over its processes.</summary>
 internal static class TaskUsage
 {
     private const long NanosecondsPerTick = 10_000_000;
@@ -29,7 +29,7 @@ internal static class TaskUsage
         };
     }
 
-    /// <summary>The shim adopts what the task abandons, so all of it descends from the shim.</summary>
+    /// <summary>The shim is a subreaper, so all of the task's processes descend from it.</summary>
     private static List<ProcEntry> Processes(RunRecord run)
     {
         if (run.ShimLives)
@@ -37,7 +37,7 @@ internal static class TaskUsage
         return run.TaskLives ? [.. ProcFiles.All().Where(entry => entry.Session == run.Pid)] : [];
     }
 
-    /// <summary>Resident without what is shared: <c>statm</c> counts pages, resident second, shared third.</summary>
+    /// <summary>Resident minus shared memory: the second and third fields of <c>statm</c>, in pages.</summary>
     private static long OwnBytes(ProcEntry entry)
     {
         var fields = ProcFiles.TryRead($"/proc/{entry.Pid}/statm").Split(' ');
@@ -46,7 +46,7 @@ internal static class TaskUsage
 
     private static long Counter(string file, string name) => TaskCgroup.Counter(file, name) ?? 0;
 
-    /// <summary>On the host's own network nobody counts for one process.</summary>
+    /// <summary>Null on the host network, which has no per-process counters.</summary>
     private static ByteCounts? NetworkOf(int pid)
     {
         if (SpaceOf($"{pid}") is not { } space || space == SpaceOf("self"))

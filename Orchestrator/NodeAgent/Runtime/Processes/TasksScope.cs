@@ -5,26 +5,24 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Where systemd rules the control groups, tasks get theirs in a delegated one of a scope of their own. Not in that of
-/// the daemon's unit: a unit cannot be started again while groups with limits are left in its own, and tasks outlive
-/// the daemon.
+/// Under systemd, task cgroups go in a separate delegated scope. They cannot be in the daemon's unit: tasks outlive
+/// the daemon, and a unit cannot restart while its cgroup has children with limits.
 /// </summary>
 internal static class TasksScope
 {
     private const string Name = "swarmnet-tasks";
 
-    /// <summary>Keeps the scope alive while there are no tasks; beside their groups, since only leaves hold processes.
-    /// </summary>
+    /// <summary>A cgroup whose process keeps the scope alive without tasks. Only leaves can hold processes.</summary>
     private const string Keeper = "keeper";
 
     /// <summary>0 means the writing process. Newer versions of systemd-run would turn $$ into $.</summary>
     internal const string Script = "exec </dev/null >/dev/null 2>&1; "
         + "mkdir -p \"$0\" && echo 0 >\"$0/cgroup.procs\" && exec sleep infinity";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(5);
 
-    /// <param name="mount">of the unified hierarchy</param>
-    /// <returns>its group; null where the daemon is no service of systemd, or gets no scope</returns>
+    /// <param name="mount">the cgroup v2 mount point</param>
+    /// <returns>the scope's cgroup; null if the daemon is not a systemd service or cannot create the scope</returns>
     internal static string? TryOpen(string mount)
     {
         var own = ProcFiles.TryRead("/proc/self/cgroup").Split('\n')
@@ -33,12 +31,12 @@ internal static class TasksScope
             || ProgramPath.Find("systemd-run", ProgramPath.Default, "/") is not { } program)
             return null;
         var group = $"{mount}/system.slice/{Name}.scope";
-        if (!IsThere(group) && !TryStart(program, group))
+        if (!HasKeeper(group) && !TryStart(program, group))
             return null;
         var begin = Environment.TickCount64;
-        while (!IsThere(group))
+        while (!HasKeeper(group))
         {
-            if (Environment.TickCount64 - begin > Patience.TotalMilliseconds)
+            if (Environment.TickCount64 - begin > StartTimeout.TotalMilliseconds)
                 return null;
             ShimProcess.Pause(milliseconds: 10);
         }
@@ -46,9 +44,9 @@ internal static class TasksScope
         return group;
     }
 
-    private static bool IsThere(string group) => ProcFiles.TryRead($"{group}/{Keeper}/cgroup.procs").Length > 0;
+    private static bool HasKeeper(string group) => ProcFiles.TryRead($"{group}/{Keeper}/cgroup.procs").Length > 0;
 
-    /// <summary>The program becomes the keeper, and goes on when the daemon ends.</summary>
+    /// <summary>Starts the keeper process, which outlives the daemon.</summary>
     private static bool TryStart(string program, string group)
     {
         try

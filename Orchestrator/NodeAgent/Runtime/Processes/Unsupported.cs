@@ -3,14 +3,13 @@ using System.Diagnostics.CodeAnalysis;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// What a plain process cannot be given is refused by name, never left out in silence: who asks for a read-only file
-/// system or fewer capabilities must not get a program without them. A hostname is left out: nothing depends on it, and
-/// every service may have one. <see cref="MountPlanner"/> checks the mounts, and <see cref="SpacePlanner"/> the
-/// networks.
+/// Rejects settings that a plain process cannot honour. Ignoring one, such as a read-only file system or dropped
+/// capabilities, would be unsafe. Only the hostname is ignored: nothing depends on it, and any service may set one.
+/// <see cref="MountPlanner"/> checks the mounts, and <see cref="SpacePlanner"/> the networks.
 /// </summary>
 internal static class Unsupported
 {
-    /// <summary>Engines put an address of their host in its place.</summary>
+    /// <summary>Docker replaces this with an address of the host.</summary>
     private const string HostGateway = "host-gateway";
 
     /// <exception cref="RuntimeException">Rejected, naming the first setting that cannot be honoured</exception>
@@ -43,9 +42,9 @@ internal static class Unsupported
     [DoesNotReturn]
     internal static void Reject(string message) => throw new RuntimeException(RuntimeFailure.Rejected, message);
 
-    private static void Refuse(bool asked, string what)
+    private static void Refuse(bool requested, string what)
     {
-        if (asked)
+        if (requested)
             Reject($"the process runtime cannot give a task {what}; start Docker on this node for containers");
     }
 }

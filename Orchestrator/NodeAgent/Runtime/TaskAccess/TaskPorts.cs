@@ -58,7 +58,7 @@ internal static class TaskPorts
         try
         {
             if (new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget)
-                TaskSpace.Enter(path, LibC.CLONE_NEWNET);
+                TaskNamespaces.Enter(path, LibC.CLONE_NEWNET);
         }
         catch (Exception e) when (e is Win32Exception or UnauthorizedAccessException)
         {

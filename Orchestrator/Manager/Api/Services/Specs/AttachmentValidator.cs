@@ -2,7 +2,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>How a service joins networks, as far as its spec alone tells.</summary>
+/// <summary>Validates a service's network attachments, without consulting the cluster state.</summary>
 internal static class AttachmentValidator
 {
     private const string Field = "TaskTemplate.Networks";

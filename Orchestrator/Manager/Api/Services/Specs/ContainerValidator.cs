@@ -11,7 +11,7 @@ internal static class ContainerValidator
     private const int WorstOomScore = 1000;
     private static readonly TimeSpan ShortestHealthTime = TimeSpan.FromMilliseconds(1);
 
-    /// <param name="before">what is stored; null for a new service</param>
+    /// <param name="before">the stored spec; null for a new service</param>
     public static void Check(ContainerSpec spec, ContainerSpec? before)
     {
         Image(spec.Image);

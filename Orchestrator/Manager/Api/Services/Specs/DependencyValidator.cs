@@ -4,10 +4,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>What a service shares of others, and for which it waits.</summary>
+/// <summary>Validates dependencies on other services: shared resources and start order.</summary>
 internal static class DependencyValidator
 {
-    /// <summary>What can be told from the spec alone.</summary>
+    /// <summary>The checks that need only the spec.</summary>
     public static void Check(ServiceSpec spec)
     {
         if (!Dependencies.Of(spec).Any(dependency => dependency.Network))
@@ -28,8 +28,8 @@ internal static class DependencyValidator
                 + $"network cannot have {own} of its own; set them on the service that owns the network");
     }
 
-    /// <summary>Tasks that wait for each other in a ring would never start.</summary>
-    public static void CheckRing(Service service, StateSnapshot state)
+    /// <summary>Rejects dependency cycles, whose tasks would never start.</summary>
+    public static void CheckCycles(Service service, StateSnapshot state)
     {
         foreach (var (name, verb) in Named(service.Spec))
             if (PathTo(service, name, state, []) is { } path)
@@ -50,13 +50,13 @@ internal static class DependencyValidator
             yield return (name, "wait for");
     }
 
-    /// <returns>names from that one to the service; null when it does not depend on it</returns>
+    /// <returns>the dependency path from the named service to this one; null if there is none</returns>
     private static ImmutableArray<string>? PathTo(
         Service service, string name, StateSnapshot state, HashSet<ServiceId> seen)
     {
         if (name == service.Id.Value || string.Equals(name, service.Spec.Name, StringComparison.OrdinalIgnoreCase))
             return [service.Spec.Name];
-        if (state.ServiceMeant(name) is not { } other || !seen.Add(other.Id))
+        if (state.ResolveService(name) is not { } other || !seen.Add(other.Id))
             return null;
         foreach (var (next, _) in Named(other.Spec))
             if (PathTo(service, next, state, seen) is { } path)

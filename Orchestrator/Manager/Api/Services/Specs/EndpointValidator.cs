@@ -46,7 +46,7 @@ internal static class EndpointValidator
             throw ApiException.Bad("EndpointSpec.Ports: port ranges and host IP addresses require mode=host");
     }
 
-    /// <summary>Two ports that the system picks never collide, and of a range each task gets another number.</summary>
+    /// <summary>Dynamically assigned ports never collide. With a range, each task gets a different port.</summary>
     private static bool HasDuplicates(ImmutableArray<PortConfig> ports)
     {
         HostPort[] fixedPorts =

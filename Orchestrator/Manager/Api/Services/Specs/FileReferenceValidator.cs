@@ -3,7 +3,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>How a service names secrets and configs. Whether they are there is seen when it is written.</summary>
+/// <summary>Validates secret and config references. Their existence is checked when the service is stored.</summary>
 internal static class FileReferenceValidator
 {
     public static void Check(ContainerSpec spec)
@@ -60,7 +60,7 @@ internal static class FileReferenceValidator
                         + "need a secret, and an absolute path other than /");
                 continue;
             }
-            // Nodes make all of them below one folder.
+            // Nodes create all of these files under one directory.
             var path = Path.GetFullPath(one.Target, "/");
             if (path[^1] == '/')
                 throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is a directory: specify a file");

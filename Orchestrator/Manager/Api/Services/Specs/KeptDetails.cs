@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 /// </summary>
 internal static class KeptDetails
 {
-    /// <summary>Puts back what was left out of a port or a file that is as it was.</summary>
+    /// <summary>Restores the omitted fields of ports and files that are otherwise unchanged.</summary>
     public static void Keep(ServiceSpecDto sent, ServiceSpec stored)
     {
         KeepPorts(sent, stored);

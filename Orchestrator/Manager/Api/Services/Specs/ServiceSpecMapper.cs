@@ -4,10 +4,10 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Service specs in both directions. What was written reads back the same; absent stays absent.</summary>
+/// <summary>Maps service specs to and from DTOs. A round trip preserves all values, including absent ones.</summary>
 internal static class ServiceSpecMapper
 {
-    /// <exception cref="ApiException">a value without a meaning, or of something that is not available</exception>
+    /// <exception cref="ApiException">a value is invalid or requests an unsupported feature</exception>
     public static ServiceSpec Read(ServiceSpecDto dto)
     {
         var template = TaskTemplateMapper.Read(dto.TaskTemplate ?? new TaskSpecDto());
@@ -70,7 +70,7 @@ internal static class ServiceSpecMapper
         HostIp = AddressOf(dto.HostIp),
     };
 
-    /// <summary>All addresses have many names; here they have none.</summary>
+    /// <summary>Normalizes the address. Every form of the wildcard address becomes the empty string.</summary>
     private static string AddressOf(string? text)
     {
         if (!IPAddress.TryParse(text, out var address))

@@ -6,13 +6,13 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Refuses what could never run, before it is stored.</summary>
+/// <summary>Rejects a spec that could never run, before it is stored.</summary>
 internal static class SpecValidator
 {
     /// <param name="before">
-    /// the spec that is stored: texts that older versions took may stay, so that all else can be changed
+    /// the stored spec; values that older versions accepted may stay, so that other fields can still be updated
     /// </param>
-    /// <exception cref="ApiException">says what is wrong and where</exception>
+    /// <exception cref="ApiException">the spec is invalid</exception>
     public static void Check(ServiceSpec spec, ServiceSpec? before = null)
     {
         var kept = before is null ? [] : Expressions(before);
@@ -108,8 +108,8 @@ internal static class SpecValidator
     }
 
     /// <summary>
-    /// No node has such a key, so that every != would hold: a star belongs into the value, and a dollar sign is from a
-    /// variable that was not filled in.
+    /// Rejects * and $ in a key: no node has such a key, so every != would match. Wildcards belong in the value, and a
+    /// dollar sign comes from an unexpanded variable.
     /// </summary>
     private static void PlainKey(string text, string key, HashSet<string> kept)
     {

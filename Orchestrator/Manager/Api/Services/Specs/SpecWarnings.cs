@@ -10,13 +10,13 @@ using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>What a spec asks for that is kept but does not work: nobody should believe otherwise.</summary>
+/// <summary>Warns about settings that are stored but do not work as the user would expect.</summary>
 internal static class SpecWarnings
 {
     private static readonly IPNetwork DefaultBridge = IPNetwork.Parse("172.17.0.0/16");
 
-    /// <summary>What classic Swarm understood in the environment, or in a label, and what to write instead.</summary>
-    private static readonly (string Entry, string Label, string Instead)[] OfClassicSwarm =
+    /// <summary>Classic Swarm settings (environment prefix and label), with advice for the user.</summary>
+    private static readonly (string Entry, string Label, string Instead)[] ClassicSwarmSettings =
     [
         ("reschedule:", "com.docker.swarm.reschedule-policies", "tasks of a lost node are always replaced"),
     ];
@@ -26,7 +26,7 @@ internal static class SpecWarnings
     public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
     {
         List<string> warnings = [];
-        foreach (var (entry, label, instead) in OfClassicSwarm)
+        foreach (var (entry, label, instead) in ClassicSwarmSettings)
             if (Carries(spec, entry, label))
                 warnings.Add($"the classic Swarm setting '{entry}' has no effect; {instead}");
         warnings.AddRange(LabelWarnings.Of(spec));

@@ -52,7 +52,7 @@ internal static class TaskTemplateMapper
     public static DriverDto Driver(DriverConfig driver) =>
         new() { Name = Wire.OrNull(driver.Name), Options = Wire.OrNull(driver.Options) };
 
-    /// <summary>Their targets are what the client wrote, ids or names: see <see cref="ServiceNetworks"/>.</summary>
+    /// <summary>Targets stay as the client sent them, IDs or names: see <see cref="ServiceNetworks"/>.</summary>
     public static ImmutableArray<NetworkAttachment> Networks(IReadOnlyList<NetworkAttachmentDto>? list) =>
         Wire.List(list, dto => new NetworkAttachment
         {

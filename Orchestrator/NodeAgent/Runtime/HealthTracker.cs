@@ -1,10 +1,10 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// What the answers of a task in a row come to, by Docker's rules: failures in the start period do not count, and one
-/// success ends the period. Pure.
+/// Derives health from consecutive check results, by Docker's rules: failures in the start period do not count, and
+/// one success ends the period. Immutable.
 /// </summary>
-public sealed record HealthCourse(HealthCheck Rules, DateTimeOffset StartedAt)
+public sealed record HealthTracker(HealthCheck Rules, DateTimeOffset StartedAt)
 {
     private const int DefaultRetries = 3;
 
@@ -22,7 +22,7 @@ public sealed record HealthCourse(HealthCheck Rules, DateTimeOffset StartedAt)
 
     public bool IsInStartPeriod(DateTimeOffset now) => !HasSucceeded && now < StartedAt + Rules.StartPeriod;
 
-    public HealthCourse After(bool succeeded, DateTimeOffset now)
+    public HealthTracker After(bool succeeded, DateTimeOffset now)
     {
         if (succeeded && Successes + 1 < RequiredSuccesses)
             return this with { Successes = Successes + 1, Failures = 0 };
@@ -33,10 +33,10 @@ public sealed record HealthCourse(HealthCheck Rules, DateTimeOffset StartedAt)
             };
         if (IsInStartPeriod(now))
             return this with { Successes = 0 };
-        var isTooMuch = Failures + 1 >= (Rules.Retries > 0 ? Rules.Retries : DefaultRetries);
+        var isExhausted = Failures + 1 >= (Rules.Retries > 0 ? Rules.Retries : DefaultRetries);
         return this with
         {
-            Health = isTooMuch ? ContainerHealth.Unhealthy : Health, Successes = 0, Failures = Failures + 1,
+            Health = isExhausted ? ContainerHealth.Unhealthy : Health, Successes = 0, Failures = Failures + 1,
         };
     }
 }

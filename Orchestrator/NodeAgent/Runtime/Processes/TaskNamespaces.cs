@@ -8,10 +8,10 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// Starts a task's program in namespaces of its own. Only one thread of the shim goes there and ends when the program
-/// runs: the shim keeps the host's files and network, and the task's network lives and ends with its processes.
+/// Starts a task's program in its own namespaces. Only a temporary shim thread enters them. The shim therefore keeps
+/// the host's mounts and network, and the task's network namespace ends with the task's processes.
 /// </summary>
-internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
+internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
 {
     private const int StackBytes = 256 << 10;
     private const int StandardOutput = 1;
@@ -19,15 +19,12 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     private const string ResolverPath = "/etc/resolv.conf";
     private const string HostsPath = "/etc/hosts";
 
-    /// <summary>
-    /// Of a program that looks up names for others by the host's rules: without its socket the C library asks the name
-    /// servers itself.
-    /// </summary>
+    /// <summary>nscd resolves names with the host's settings. With its socket hidden, libc queries DNS.</summary>
     private const string NameCache = "/run/nscd";
 
     /// <summary>
-    /// As above. On many hosts <see cref="ResolverPath"/> is a link to a file in it, which is replaced at every change
-    /// of the host's interfaces: a mount on that file would be gone with it, one on the directory stays.
+    /// systemd-resolved, hidden for the same reason. <see cref="ResolverPath"/> often links to a file here, which is
+    /// replaced when host interfaces change. That would drop a mount on the file, but not one on the directory.
     /// </summary>
     private const string ResolverService = "/run/systemd/resolve";
 
@@ -41,10 +38,9 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
             : [(directory.HostsFile, HostsPath)];
 
     /// <summary>
-    /// Who replaces one of these files on the host (as a DHCP client does) takes the task's own away with it: puts it
-    /// back. For the daemon, now and then.
+    /// Restores the task's resolver and hosts mounts, which are lost when a program such as a DHCP client replaces
+    /// the host's file. The daemon calls this periodically.
     /// </summary>
-    /// <param name="pid">of the task</param>
     internal void KeepFiles(int pid)
     {
         if (plan.Kind == SpaceKind.Shared)
@@ -68,15 +64,13 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
                     Bind(source, target);
         });
 
-        // The kernel tells it from the root of its file system, which may be mounted anywhere.
+        // mountinfo gives the path relative to the root of its file system, which may be mounted anywhere.
         static bool IsOf(string root, string source) => root.EndsWith(
             $"/{Path.GetFileName(Path.GetDirectoryName(source))}/{Path.GetFileName(source)}", StringComparison.Ordinal);
     }
 
-    /// <summary>Calls <paramref name="spawn"/> where the task is to run.</summary>
-    /// <returns>
-    /// null when it was not called: the daemon has gone, or standard error tells what this host refused
-    /// </returns>
+    /// <summary>Calls <paramref name="spawn"/> inside the task's namespaces.</summary>
+    /// <returns>null if it was not called: the daemon exited, or setup failed and wrote the reason to stderr</returns>
     /// <exception cref="Win32Exception">from <paramref name="spawn"/></exception>
     internal int? Run(Func<int> spawn)
     {
@@ -94,7 +88,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         return pid;
     }
 
-    /// <summary>A thread that went elsewhere never does anything else again.</summary>
+    /// <summary>Uses a dedicated thread, because a thread that changed namespaces must not be reused.</summary>
     private static void InThread(Action work)
     {
         ExceptionDispatchInfo? failure = null;
@@ -119,19 +113,19 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         try
         {
             if (plan.Kind == SpaceKind.Shared)
-                return TryFollow();
+                return TryJoinOwner();
             IsolateMounts();
             if (plan.Kind == SpaceKind.Host)
                 return true;
             Check(LibC.unshare(LibC.CLONE_NEWNET), "create a network namespace");
             ReplaceFiles();
-            TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // its ports are nobody else's
+            TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // the namespace is private
             RaiseLoopback();
-            return plan.Kind == SpaceKind.Alone || MayGo();
+            return plan.Kind == SpaceKind.Alone || AwaitConfirmation();
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
-            Say(StandardError, e.Message);
+            WriteLine(StandardError, e.Message);
             return false;
         }
     }
@@ -139,13 +133,13 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     private static void IsolateMounts()
     {
         Check(LibC.unshare(LibC.CLONE_NEWNS), "create a mount namespace");
-        // What the host mounts and unmounts later happens here too, so nothing is kept busy; nothing goes back.
+        // Host mounts and unmounts propagate to the task, so it keeps none busy. Nothing propagates back.
         Check(LibC.mount("none", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null), "isolate the task's mounts");
     }
 
-    private TaskSpace? Owner() =>
+    private TaskNamespaces? Owner() =>
         TaskDirectory.Beside(directory, plan.Owner) is var home && ProcessPlan.Load(home.SpecFile) is { } owner
-            ? new TaskSpace(owner.Space, home)
+            ? new TaskNamespaces(owner.Space, home)
             : null;
 
     private void ReplaceFiles()
@@ -163,12 +157,12 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
     }
 
     /// <summary>
-    /// Tells the daemon which thread has the network, and waits for its word. With it, the task runs though the daemon
-    /// be killed right after; without it, the shim ends, and the next daemon begins anew.
+    /// Sends the daemon the ID of the thread in the new namespace, and waits for confirmation. Once confirmed, the
+    /// task starts even if the daemon is killed. Otherwise the shim exits, and the next daemon starts over.
     /// </summary>
-    private static bool MayGo()
+    private static bool AwaitConfirmation()
     {
-        Say(StandardOutput, Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget) ?? "");
+        WriteLine(StandardOutput, Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget) ?? "");
         var word = new byte[1];
         nint count;
         do
@@ -177,13 +171,13 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         return count == 1;
     }
 
-    /// <summary>Goes where another task is.</summary>
-    private bool TryFollow()
+    /// <summary>Joins the namespaces of the task that owns the shared network.</summary>
+    private bool TryJoinOwner()
     {
         var owner = RunRecord.Load(TaskDirectory.Beside(directory, plan.Owner).RunFile);
         if (owner is not { TaskLives: true })
         {
-            Say(StandardError, "the task whose network this task shares has just ended");
+            WriteLine(StandardError, "the task whose network this task shares has just ended");
             return false;
         }
         if (Owner() is { } space && (HasMounts || space.HasMounts))
@@ -264,7 +258,7 @@ internal sealed class TaskSpace(SpacePlan plan, TaskDirectory directory)
         Check(LibC.mount(source, target, null, LibC.MS_BIND, null), $"mount {source} at {target}");
 
     /// <summary>A console would cost more memory than all else here.</summary>
-    private static void Say(int fd, string line)
+    private static void WriteLine(int fd, string line)
     {
         var bytes = Encoding.UTF8.GetBytes(line + "\n");
         _ = Posix.write(fd, bytes, bytes.Length);

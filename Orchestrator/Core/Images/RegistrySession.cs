@@ -5,36 +5,34 @@ using System.Text.Json;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>The body of an answer, and what the registry calls it.</summary>
-internal sealed record RegistryAnswer(ReadOnlyMemory<byte> Body, string? Type);
+/// <summary>A response body and its media type.</summary>
+internal sealed record RegistryResponse(ReadOnlyMemory<byte> Body, string? Type);
 
-/// <summary>
-/// Some questions to one registry. It says first what it wants to see, and is asked again with that.
-/// </summary>
-internal sealed class RegistryTalk(
+/// <summary>A series of requests to one registry. After an authentication challenge, a request is retried.</summary>
+internal sealed class RegistrySession(
     HttpMessageInvoker http, InsecureRegistries insecure, string registry, RegistryCredentials? credentials)
 {
-    /// <summary>Where the registry itself is, that images of docker.io come from.</summary>
+    /// <summary>The API host for docker.io images.</summary>
     private const string DockerHubHost = "registry-1.docker.io";
 
-    /// <summary>Bytes, of a manifest, a configuration or a token; docker's own limit for manifests.</summary>
+    /// <summary>In bytes, for a manifest, config or token. It is Docker's limit for manifests.</summary>
     private const int MaxBody = 4 * 1024 * 1024;
 
-    private const int LongestReason = 300;
+    private const int MaxReasonLength = 300;
 
     /// <summary>Some registries refuse clients that do not identify themselves.</summary>
     private static readonly ProductInfoHeaderValue UserAgent =
-        new("swarmnet", typeof(RegistryTalk).Assembly.GetName().Version?.ToString(3));
+        new("swarmnet", typeof(RegistrySession).Assembly.GetName().Version?.ToString(3));
 
     private Uri? _base;
-    private AuthenticationHeaderValue? _shown = credentials?.RegistryToken is { Length: > 0 } token
+    private AuthenticationHeaderValue? _authorization = credentials?.RegistryToken is { Length: > 0 } token
         ? new AuthenticationHeaderValue("Bearer", token)
         : null;
 
     /// <param name="path">below <c>/v2/</c></param>
-    public Task<RegistryAnswer> GetAsync(string path, ImmutableArray<string> types, CancellationToken ct) =>
+    public Task<RegistryResponse> GetAsync(string path, ImmutableArray<string> types, CancellationToken ct) =>
         RequestAsync(HttpMethod.Get, path, types, async response => response.IsSuccessStatusCode
-            ? new RegistryAnswer(await ReadAsync(response, ct), response.Content.Headers.ContentType?.MediaType)
+            ? new RegistryResponse(await ReadAsync(response, ct), response.Content.Headers.ContentType?.MediaType)
             : throw await RefusalAsync(response, ct), ct);
 
     /// <returns>the manifest's descriptor; null if only a GET can give it, or the reason for a refusal</returns>
@@ -54,14 +52,14 @@ internal sealed class RegistryTalk(
         HttpMethod method, string path, ImmutableArray<string> types, Func<HttpResponseMessage, Task<T>> read,
         CancellationToken ct)
     {
-        for (var mayAsk = true; ; mayAsk = false)
+        for (var mayRetry = true; ; mayRetry = false)
         {
             using var response = await SendAsync(method, path, types, ct);
-            if (response.StatusCode != HttpStatusCode.Unauthorized || !mayAsk
+            if (response.StatusCode != HttpStatusCode.Unauthorized || !mayRetry
                 || Challenge.Read(response.Headers.WwwAuthenticate) is not { } challenge
                 || (challenge.Realm is null && string.IsNullOrEmpty(credentials?.User)))
                 return await read(response);
-            _shown = challenge.Realm is null
+            _authorization = challenge.Realm is null
                 ? new AuthenticationHeaderValue("Basic", credentials!.Basic)
                 : new AuthenticationHeaderValue("Bearer", await TokenAsync(challenge, challenge.Realm, ct));
         }
@@ -94,7 +92,7 @@ internal sealed class RegistryTalk(
         var request = new HttpRequestMessage(method, address);
         foreach (var type in types)
             request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue(type));
-        request.Headers.Authorization = _shown;
+        request.Headers.Authorization = _authorization;
         request.Headers.UserAgent.Add(UserAgent);
         return request;
     }
@@ -121,19 +119,19 @@ internal sealed class RegistryTalk(
 
     private HttpRequestMessage TokenRequest(Challenge challenge, Uri realm)
     {
-        var asked = new List<KeyValuePair<string, string>>();
+        var fields = new List<KeyValuePair<string, string>>();
         if (challenge.Service.Length > 0)
-            asked.Add(new("service", challenge.Service));
+            fields.Add(new("service", challenge.Service));
         if (challenge.Scope.Length > 0)
-            asked.Add(new("scope", challenge.Scope));
+            fields.Add(new("scope", challenge.Scope));
         if (credentials?.IdentityToken is { Length: > 0 } identity)
         {
-            asked.Add(new("grant_type", "refresh_token"));
-            asked.Add(new("refresh_token", identity));
-            asked.Add(new("client_id", "swarmnet"));
-            return new HttpRequestMessage(HttpMethod.Post, realm) { Content = new FormUrlEncodedContent(asked) };
+            fields.Add(new("grant_type", "refresh_token"));
+            fields.Add(new("refresh_token", identity));
+            fields.Add(new("client_id", "swarmnet"));
+            return new HttpRequestMessage(HttpMethod.Post, realm) { Content = new FormUrlEncodedContent(fields) };
         }
-        var query = string.Join('&', asked.Select(pair => $"{pair.Key}={Uri.EscapeDataString(pair.Value)}"));
+        var query = string.Join('&', fields.Select(pair => $"{pair.Key}={Uri.EscapeDataString(pair.Value)}"));
         var request = new HttpRequestMessage(
             HttpMethod.Get, new UriBuilder(realm) { Query = $"{realm.Query.TrimStart('?')}&{query}".Trim('&') }.Uri);
         if (!string.IsNullOrEmpty(credentials?.User))
@@ -176,7 +174,7 @@ internal sealed class RegistryTalk(
             using var json = JsonDocument.Parse(body);
             var text = json.RootElement.GetProperty("errors")[0].GetProperty("message").GetString() ?? "";
             var plain = new StringBuilder(text.Length);
-            foreach (var c in text.Take(LongestReason))
+            foreach (var c in text.Take(MaxReasonLength))
                 plain.Append(char.IsControl(c) ? ' ' : c);
             return plain.Length == 0 ? null : plain.ToString();
         }

@@ -2,15 +2,13 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Ends tasks, with their shim's help or, when that was killed, without.</summary>
-internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
+/// <summary>Stops tasks, including those whose shim was killed.</summary>
+internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
 {
-    private static readonly TimeSpan Glance = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>
-    /// The kernel and the shim need moments to end what was killed; more means a process that hangs in the kernel.
-    /// </summary>
-    private static readonly TimeSpan KillPatience = TimeSpan.FromSeconds(20);
+    /// <summary>A killed task exits quickly. Exceeding this means that a process is stuck in the kernel.</summary>
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>A shim on a full disk exits only when its directory is removed.</summary>
     private static readonly TimeSpan ShimExitTimeout = TimeSpan.FromSeconds(5);
@@ -23,7 +21,7 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
         if (Signal(plan, plan.StopSignal) && await EndsWithinAsync(() => IsRunning(plan), grace, ct))
             return;
         Kill(plan);
-        if (!await EndsWithinAsync(() => IsRunning(plan), KillPatience, ct))
+        if (!await EndsWithinAsync(() => IsRunning(plan), KillTimeout, ct))
             throw new RuntimeException(
                 RuntimeFailure.Unavailable, $"cannot stop task {plan.TaskId}: one of its processes cannot be killed");
     }
@@ -34,9 +32,7 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
             ? EndsWithinAsync(() => run.ShimLives, ShimExitTimeout, ct)
             : Task.CompletedTask;
 
-    /// <summary>
-    /// Kills the task's group; the shim then kills the rest. Without a shim, everything that is known to be the task's.
-    /// </summary>
+    /// <summary>Kills the process group; the shim kills the rest. Without a shim, also kills the leftovers.</summary>
     internal void Kill(ProcessPlan plan)
     {
         Signal(plan, LibC.SIGKILL);
@@ -45,8 +41,8 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
     }
 
     /// <summary>
-    /// What still runs of a task whose shim is gone: members of its control groups, and who carries its id in its
-    /// environment.
+    /// Kills the remaining processes of a task without a shim: members of its cgroups, and processes with its ID in
+    /// their environment.
     /// </summary>
     internal static void KillLeftovers(ProcessPlan plan)
     {
@@ -79,7 +75,7 @@ internal sealed class TaskEnding(ProcessObserver states, TimeProvider time)
         {
             if (time.GetElapsedTime(begin) >= limit)
                 return false;
-            await Task.Delay(Glance, time, ct);
+            await Task.Delay(PollInterval, time, ct);
         }
 
         return true;

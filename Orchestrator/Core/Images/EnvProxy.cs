@@ -2,8 +2,8 @@ using System.Net;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>The proxy that the environment names, as engines take it: never for this host itself.</summary>
-internal sealed class OutsideProxy(IWebProxy named) : IWebProxy
+/// <summary>The proxy from the environment. As in Docker engines, loopback addresses bypass it.</summary>
+internal sealed class EnvProxy(IWebProxy named) : IWebProxy
 {
     public ICredentials? Credentials
     {

@@ -2,15 +2,14 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>How a program of the daemon's gets to where a task is.</summary>
-internal static class SpaceEntry
+/// <summary>Builds the command prefix that enters a task's namespaces.</summary>
+internal static class NamespaceEntry
 {
-    /// <summary>Of util-linux.</summary>
+    /// <summary>Part of util-linux.</summary>
     internal const string Program = "nsenter";
 
-    /// <param name="mounts">from <see cref="TaskSpace.OpenTrustedMounts"/>; must stay open for the command</param>
-    /// <returns>what to put before a command that is to run in this directory, with the process's network and files
-    /// </returns>
+    /// <param name="mounts">from <see cref="TaskNamespaces.OpenTrustedMounts"/>; must stay open for the command</param>
+    /// <returns>a prefix that runs a command in the directory and the process's network and mount namespaces</returns>
     internal static ImmutableArray<string> Into(int pid, SafeFileHandle? mounts, string directory) =>
     [
         ProgramPath.Find(Program, ProgramPath.Default, "/") ?? Program,

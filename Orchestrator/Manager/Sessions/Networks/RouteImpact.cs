@@ -2,14 +2,14 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Whom it concerns that a table follows on another one. Pure.</summary>
-internal sealed class RouteNews
+/// <summary>Determines which nodes a route table change affects. Pure.</summary>
+internal sealed class RouteImpact
 {
     private readonly RouteTable _after;
     private readonly bool _isForAll;
     private readonly ImmutableArray<ServiceRoutes> _services;
 
-    public RouteNews(Routes before, RouteTable after)
+    public RouteImpact(Routes before, RouteTable after)
     {
         var (old, now) = (before, after.Routes);
         _after = after;
@@ -30,6 +30,6 @@ internal sealed class RouteNews
         if (_isForAll)
             return true;
         var carried = _services.IsEmpty ? [] : _after.CarriedBy(node);
-        return _services.Any(service => service.IsToldWith(carried));
+        return _services.Any(service => service.IsVisibleTo(carried));
     }
 }

@@ -3,43 +3,43 @@ using Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Why an engine did not start a container. Its words and statuses for it change from version to version, so it is
-/// asked how things are.
+/// Diagnoses a failed container start. Error messages and status codes vary between engine versions, so this class
+/// inspects the engine's state instead.
 /// </summary>
-internal sealed class StartRefusals(EngineClient client, EngineNetworks networks)
+internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks networks)
 {
-    private const string OfContainer = "container:";
+    private const string ContainerPrefix = "container:";
 
-    /// <returns>whether another attempt may do: something was missing, and is there again</returns>
+    /// <returns>whether a missing network was restored, so that a retry may succeed</returns>
     /// <exception cref="RuntimeException">
-    /// NotYet: what it shares or joins is not there; Rejected: a port of the host is taken
+    /// NotYet: a shared container or a network is missing; Rejected: a host port is in use
     /// </exception>
     public async Task<bool> MendAsync(
-        ContainerInspectResponse container, RuntimeException refusal, CancellationToken ct)
+        ContainerInspectResponse container, RuntimeException error, CancellationToken ct)
     {
-        await RequireNetworkOwnerAsync(container, refusal, ct);
+        await RequireNetworkOwnerAsync(container, error, ct);
         if (await networks.RestoreAsync(container.NetworkSettings?.Networks?.Keys ?? [], ct))
             return true;
-        await RequirePortsAsync(container, refusal, ct);
+        await RequirePortsAsync(container, error, ct);
         return false;
     }
 
     private async Task RequireNetworkOwnerAsync(
-        ContainerInspectResponse container, RuntimeException refusal, CancellationToken ct)
+        ContainerInspectResponse container, RuntimeException error, CancellationToken ct)
     {
         var mode = container.HostConfig?.NetworkMode ?? "";
-        if (!mode.StartsWith(OfContainer, StringComparison.Ordinal))
+        if (!mode.StartsWith(ContainerPrefix, StringComparison.Ordinal))
             return;
-        var owner = await client.FindContainerAsync(mode[OfContainer.Length..], ct);
+        var owner = await client.FindContainerAsync(mode[ContainerPrefix.Length..], ct);
         if (owner?.State?.Running != true)
             throw new RuntimeException(
                 RuntimeFailure.NotYet,
-                $"the container whose network this task shares is not running: {refusal.Message}",
-                refusal);
+                $"the container whose network this task shares is not running: {error.Message}",
+                error);
     }
 
     private async Task RequirePortsAsync(
-        ContainerInspectResponse container, RuntimeException refusal, CancellationToken ct)
+        ContainerInspectResponse container, RuntimeException error, CancellationToken ct)
     {
         var wanted = ObservationReader.Ports(container.HostConfig?.PortBindings);
         if (wanted.IsEmpty)
@@ -53,8 +53,8 @@ internal sealed class StartRefusals(EngineClient client, EngineNetworks networks
                 throw new RuntimeException(
                     RuntimeFailure.Rejected,
                     $"host port {port.Published} is already in use on this node{By(holder, container)}: "
-                    + refusal.Message,
-                    refusal);
+                    + error.Message,
+                    error);
         }
     }
 

@@ -1,0 +1,53 @@
+namespace Orchestrator.Raft.Algorithm;
+
+/// <summary>A follower's pending ReadIndex requests. Each completes exactly once, at the latest by timeout.</summary>
+internal sealed class FollowerReads(RaftState state)
+{
+    private readonly LinkedList<ForwardedRead> _waiting = [];
+    private readonly Dictionary<ulong, LinkedListNode<ForwardedRead>> _byTicket = [];
+
+    /// <summary>In ticks.</summary>
+    private long _now;
+
+    private int TimeoutTicks => 2 * state.Options.ElectionTicks;
+
+    public void Ask(ulong ticket)
+    {
+        if (state.Leader.IsNone || _waiting.Count >= state.Options.MaxPendingReads || _byTicket.ContainsKey(ticket))
+        {
+            state.Outbox.Answer(new ReadReady(ticket, 0));
+            return;
+        }
+        _byTicket.Add(ticket, _waiting.AddLast(new ForwardedRead(ticket, _now)));
+        state.Outbox.Send(new Message.ReadIndex(state.Self, state.Leader, state.Term, ticket));
+    }
+
+    public void OnReply(Message.ReadIndexReply reply)
+    {
+        if (_byTicket.TryGetValue(reply.Ticket, out var pending))
+            Answer(pending, reply.Index);
+    }
+
+    /// <summary>Fails timed-out reads, since a request or its reply may be lost.</summary>
+    public void Tick()
+    {
+        _now++;
+        while (_waiting.First is { } oldest && _now - oldest.Value.Since >= TimeoutTicks)
+            Answer(oldest, index: 0);
+    }
+
+    public void RefuseAll()
+    {
+        while (_waiting.First is { } oldest)
+            Answer(oldest, index: 0);
+    }
+
+    private void Answer(LinkedListNode<ForwardedRead> pending, ulong index)
+    {
+        _waiting.Remove(pending);
+        _byTicket.Remove(pending.Value.Ticket);
+        state.Outbox.Answer(new ReadReady(pending.Value.Ticket, index));
+    }
+
+    private readonly record struct ForwardedRead(ulong Ticket, long Since);
+}

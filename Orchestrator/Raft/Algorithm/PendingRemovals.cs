@@ -1,0 +1,68 @@
+namespace Orchestrator.Raft.Algorithm;
+
+/// <summary>
+/// Keeps replicating to removed members until they learn that their removal is committed, so that they can shut
+/// down. Gives up after a timeout, since they may be unreachable.
+/// </summary>
+internal sealed class PendingRemovals(RaftState state, ProgressTable table)
+{
+    private readonly List<Removal> _leaving = [];
+
+    /// <summary>Starts tracking the members that a newly appended membership removes.</summary>
+    public void Begin()
+    {
+        var membership = state.Members.Effective;
+        foreach (var progress in table.Members)
+        {
+            if (membership.Find(progress.Id) is null && _leaving.TrueForAll(known => known.Progress != progress))
+                _leaving.Add(new Removal(progress, state.Members.EffectiveIndex));
+        }
+    }
+
+    /// <param name="round">starts after the commit, so a reply to it proves that the member saw the commit</param>
+    public void OnCommitted(ulong round)
+    {
+        foreach (var removal in _leaving)
+        {
+            if (removal.Round == 0 && removal.Index <= state.Commit)
+                removal.Round = round;
+        }
+    }
+
+    public bool Expects(ulong commit) => _leaving.Exists(removal => removal.Round == 0 && removal.Index <= commit);
+
+    public void OnReply(ReplicationProgress progress) =>
+        End(removal => removal.Progress == progress && removal.Round > 0
+            && progress.AnsweredRound >= removal.Round && progress.Match >= removal.Index);
+
+    public void Tick()
+    {
+        foreach (var removal in _leaving)
+            removal.Age += removal.Round > 0 ? 1 : 0;
+        End(removal => removal.Age >= 2 * state.Options.ElectionTicks);
+    }
+
+    private void End(Predicate<Removal> isOver)
+    {
+        for (var i = _leaving.Count - 1; i >= 0; i--)
+        {
+            if (!isOver(_leaving[i]))
+                continue;
+            table.Drop(_leaving[i].Progress);
+            _leaving.RemoveAt(i);
+        }
+    }
+
+    /// <param name="index">the index of the entry that removes the member</param>
+    private sealed class Removal(ReplicationProgress progress, ulong index)
+    {
+        public ReplicationProgress Progress => progress;
+        public ulong Index => index;
+
+        /// <summary>0 until the removal is committed.</summary>
+        public ulong Round { get; set; }
+
+        /// <summary>Ticks since the removal was committed.</summary>
+        public int Age { get; set; }
+    }
+}
