@@ -12,6 +12,8 @@ public sealed class SingleHostHabitsTests
     [TestCase($"a: {{image: a, network_mode: host, {Pinned}}}, b: {{image: b, ports: ['127.0.0.1:80:80'], {Pinned}}}", "only on the same node", false)]
     [TestCase("a: {image: 'rabbitmq:4', volumes: [/srv/a:/data]}", "add hostname: a", true)]
     [TestCase("a: {image: 'rabbitmq:4', hostname: a, volumes: [/srv/a:/data]}", "add hostname: a", false)]
+    [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock']}", "attachable: true", true)]
+    [TestCase("a: {image: a, volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']}", "attachable: true", false)]
     public void A_file_that_needs_one_host_gets_a_warning(string services, string warning, bool isExpected)
     {
         var plan = StackPlanner.Plan(new ComposeInput

@@ -62,7 +62,7 @@ public static class StackPlanner
         root.Close();
         ImmutableArray<PlannedService> planned =
             [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];
-        SingleHostHabits.Warn(planned, root.Problems);
+        SingleHostHabits.Warn(planned, stack.Networks.Used, root.Problems);
         var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
         return new StackPlan
         {

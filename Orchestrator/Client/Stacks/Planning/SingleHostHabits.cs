@@ -8,7 +8,8 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// </summary>
 internal static class SingleHostHabits
 {
-    public static void Warn(ImmutableArray<PlannedService> services, ProblemList problems)
+    public static void Warn(
+        ImmutableArray<PlannedService> services, ImmutableArray<PlannedNetwork> networks, ProblemList problems)
     {
         var separable =
             from caller in services
@@ -22,7 +23,19 @@ internal static class SingleHostHabits
         foreach (var service in services.Where(KeepsDataByHostname))
             problems.Warning(service.Place, $"services.{service.Key}", "RabbitMQ finds its data by its host name, "
                 + $"which changes with each task: add hostname: {service.Key}");
+        var closed = networks.Where(network => network.Request is { Attachable: false })
+            .Select(network => network.Name).ToList();
+        foreach (var service in services.Where(service => MayStartContainers(service) && IsOnlyOn(service, closed)))
+            problems.Warning(service.Place, $"services.{service.Key}", "containers that it starts through Docker's "
+                + "socket cannot join its networks: if they must, give a new network attachable: true");
     }
+
+    private static bool MayStartContainers(PlannedService service) =>
+        (service.Spec.TaskTemplate!.ContainerSpec!.Mounts ?? [])
+        .Any(mount => mount is { ReadOnly: false, Source: "/var/run/docker.sock" or "/run/docker.sock" });
+
+    private static bool IsOnlyOn(PlannedService service, List<string> networks) =>
+        service.Spec.TaskTemplate!.Networks is [_, ..] joined && joined.All(one => networks.Contains(one.Target!));
 
     private static bool IsOnLoopback(PortConfigDto port) =>
         IPAddress.TryParse(port.HostIp, out var address) && IPAddress.IsLoopback(address);

@@ -51,7 +51,7 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
         {
             throw new PluginException(
                 "the swarmnet daemon, which assigns this network's addresses, is not responding: start it (systemctl "
-                + "start swarmnet) and try again", e);
+                + "start swarmnet) and try again. If it is running, check that the network is attachable", e);
         }
 
         // The engine stores the text. The driver's name in it tells the daemon which containers to start again.
