@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Benchmarks;
 
-/// <summary>Figures as JSON lines: to the file that <c>scripts/bench.sh</c> shows, else to the test's own output.</summary>
+/// <summary>Writes results as JSON lines to the test output and to the file of <c>scripts/bench.sh</c>.</summary>
 internal static class Figures
 {
     public static void Report(string figure, double value, string unit)

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Tests.Benchmarks.DaemonHost;
 
-/// <summary>What an idle cluster of a manager and a worker costs, and how quickly the command line answers.</summary>
+/// <summary>Measures the memory of an idle manager and worker, and the latency of the CLI.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class DaemonBenchmark
 {

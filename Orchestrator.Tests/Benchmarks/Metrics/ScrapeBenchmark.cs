@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Benchmarks.Metrics;
 
-/// <summary>What Prometheus costs a manager with many tasks.</summary>
+/// <summary>Measures the Prometheus scrape time of a manager with many tasks.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class ScrapeBenchmark
 {
@@ -21,7 +21,7 @@ internal sealed class ScrapeBenchmark
             var service = ServiceSpecs.Service($"service-{number}", Replicas, "sleep", "600");
             service["TaskTemplate"]!["Placement"] = new JsonObject
             {
-                ["Constraints"] = new JsonArray("node.labels.none==there"), // they wait
+                ["Constraints"] = new JsonArray("node.labels.none==there"), // the tasks stay pending
             };
             await daemon.Api.CreateAsync(service);
         }

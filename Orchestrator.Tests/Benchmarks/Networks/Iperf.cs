@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Benchmarks.Networks;
 
-/// <summary>One TCP stream between two places of a lab; the servers run until the lab goes.</summary>
+/// <summary>One TCP stream between two lab endpoints. The servers run until the lab is disposed.</summary>
 internal sealed class Iperf(string name, Func<string[], Task<ProgramResult>> client, string server) : IDisposable
 {
     public const int Port = 5201;
@@ -19,7 +19,7 @@ internal sealed class Iperf(string name, Func<string[], Task<ProgramResult>> cli
     /// <summary>Gbit/s</summary>
     public double Median => Figures.Median(_rates);
 
-    /// <param name="start">starts a program where the server is to be; null: one is there already</param>
+    /// <param name="start">starts a program at the server endpoint; null if a server already runs there</param>
     public async Task<Iperf> ReadyAsync(Func<string[], Process>? start)
     {
         _server = start?.Invoke(["iperf3", "-s"]);

@@ -6,15 +6,15 @@ using Orchestrator.Tests.Integration.Networks;
 namespace Orchestrator.Tests.Benchmarks.Networks;
 
 /// <summary>
-/// One TCP stream on different ways between two hosts of a lab, in turns, so that what else happens on the machine hits all
-/// of them: compare the figures, do not quote them. All ends share one machine's processors.
+/// Measures one TCP stream over several paths between two lab hosts. The paths alternate, so background load affects
+/// all of them. All endpoints share one machine's CPUs: compare the results, but do not quote them.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class NetworkBenchmark
 {
     private static readonly int Rounds = BenchmarkSize.Of(7, smoke: 1);
 
-    private readonly List<Iperf> _ways = [];
+    private readonly List<Iperf> _paths = [];
     private LabCluster _cluster = null!;
 
     private Lab Lab => _cluster.Lab;
@@ -31,7 +31,7 @@ internal sealed class NetworkBenchmark
     [OneTimeTearDown]
     public async Task DownAsync()
     {
-        foreach (var way in _ways)
+        foreach (var way in _paths)
             way.Dispose();
         if (_cluster is not null)
             await _cluster.DisposeAsync();
@@ -47,15 +47,15 @@ internal sealed class NetworkBenchmark
             command => Lab.StartInTask(far.Pid, command));
         var service = await AddAsync(new("service", command => Lab.InTaskAsync(near.Pid, command),
             await _cluster.VirtualAddressAsync("far", "net")), null);
-        // Host 3 has no task of it: it goes on from there.
+        // Host 3 runs no task of the service, so the routing mesh forwards the stream.
         var published = await AddAsync(new("published", Lab.ClientAsync, Lab.Address(3)), null);
         var swarm = await SwarmAsync();
 
         for (var round = 0; round < Rounds; round++)
-            foreach (var way in _ways)
+            foreach (var way in _paths)
                 await way.MeasureAsync();
 
-        foreach (var way in _ways)
+        foreach (var way in _paths)
             Figures.Report($"network.{way.Name}_gbit_per_s", way.Median, "Gbit/s");
         Figures.Report("network.task_to_plain", task.Median / plain.Median, "");
         Figures.Report("network.service_to_plain", service.Median / plain.Median, "");
@@ -65,7 +65,7 @@ internal sealed class NetworkBenchmark
 
     private async Task<Iperf> AddAsync(Iperf way, Func<string[], Process>? start)
     {
-        _ways.Add(way);
+        _paths.Add(way);
         return await way.ReadyAsync(start);
     }
 
@@ -75,7 +75,7 @@ internal sealed class NetworkBenchmark
         return (await _cluster.Api.WaitRunningAsync(name, 1))[0];
     }
 
-    /// <summary>The engines' own Swarm mode, beside ours: two containers on an overlay network of it.</summary>
+    /// <summary>The baseline: two containers on an overlay network of Docker's own Swarm mode.</summary>
     private async Task<Iperf> SwarmAsync()
     {
         await SwarmMode.StartAsync(Lab, 2);

@@ -8,9 +8,9 @@ using Orchestrator.Tests.Benchmarks.Sessions;
 namespace Orchestrator.Tests.Benchmarks.Networks;
 
 /// <summary>
-/// How soon all nodes hear that a task takes connections, or takes none any more: from the proposal to the last node's set,
-/// in a large cluster that is idle otherwise. The leader and the simulated nodes are in this process, two managers more are
-/// daemons; all share one machine.
+/// Measures how fast a change in a task's readiness reaches all nodes of a large, idle cluster: from the proposal to
+/// the last node's network set. The leader and the simulated nodes run in this process, and two more managers are
+/// daemons. All share one machine.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class NetworkNewsBenchmark
@@ -32,12 +32,12 @@ internal sealed class NetworkNewsBenchmark
         using var limit = new CancellationTokenSource(Limit);
         await using var group = await RaftGroupHost.StartAsync(daemons: 2);
         await using var nodes = await SimulatedNodes.StartAsync(group, Nodes, limit.Token, Take);
-        await WhileAllListenAsync(nodes, CreateAsync(group, limit.Token));
+        await WhileAllConnectedAsync(nodes, CreateAsync(group, limit.Token));
 
         var times = new List<double>();
         for (var change = 0; change < Warmup + Changes; change++)
         {
-            // One service after the other, far apart; each second time the task that the first one took out comes back.
+            // Step through the services with a large stride. Every second change restores the task just taken out.
             var service = group.Store.Current.ServiceNamed($"service-{change / 2 * 37 % Services}")!;
             var task = group.Store.Current.TasksOf(service.Id).Values.First();
             var serves = change % 2 == 1;
@@ -47,7 +47,7 @@ internal sealed class NetworkNewsBenchmark
             var start = Stopwatch.GetTimestamp();
             await group.ProposeAsync(Change.Update(
                 task with { Status = task.Status with { Error = serves ? "" : "unhealthy container" } }));
-            await WhileAllListenAsync(nodes, awaited.Everywhere.Task.WaitAsync(limit.Token));
+            await WhileAllConnectedAsync(nodes, awaited.Everywhere.Task.WaitAsync(limit.Token));
             if (change >= Warmup)
                 times.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
         }
@@ -55,8 +55,8 @@ internal sealed class NetworkNewsBenchmark
         Figures.Report("network.news_max_ms", times.Max(), "ms");
     }
 
-    /// <summary>A node whose session has ended hears nothing any more: to wait on for it would never end.</summary>
-    private static async Task WhileAllListenAsync(SimulatedNodes nodes, Task work)
+    /// <summary>Fails if a node's session ends: that node gets no more updates, so the wait would hang.</summary>
+    private static async Task WhileAllConnectedAsync(SimulatedNodes nodes, Task work)
     {
         Assert.That(
             await Task.WhenAny(work, nodes.Ended), Is.SameAs(work), "sessions ended: the machine is too busy to measure");

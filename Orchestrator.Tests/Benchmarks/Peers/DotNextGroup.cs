@@ -5,7 +5,7 @@ using Orchestrator.Tests.Integration.Peers;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>Three members made of the package DotNext.Net.Cluster, as three processes.</summary>
+/// <summary>A DotNext.Net.Cluster group of three members, each in its own process.</summary>
 internal sealed class DotNextGroup : IPeerGroup
 {
     private const int Members = 3;
@@ -26,7 +26,7 @@ internal sealed class DotNextGroup : IPeerGroup
 
     public ImmutableArray<ApiSocket> Apis { get; }
 
-    /// <summary>Completes when one leads.</summary>
+    /// <summary>Completes when a leader is elected.</summary>
     public static async Task<DotNextGroup> StartAsync(int snapshotEntries)
     {
         var group = new DotNextGroup(snapshotEntries);
@@ -78,7 +78,7 @@ internal sealed class DotNextGroup : IPeerGroup
         }
     }
 
-    /// <summary>Commits of so many sequential clients in the leader's process.</summary>
+    /// <summary>Measures commits by the given number of sequential clients in the leader's process.</summary>
     public async Task<(double PerSecond, double Median)> LoadAsync(int clients, TimeSpan time, int bytes)
     {
         var leader = await LeaderAsync();
@@ -121,9 +121,9 @@ internal sealed class DotNextGroup : IPeerGroup
             .. setup.Arguments,
         ])
         {
-            RedirectStandardInput = true, // it ends when we do
+            RedirectStandardInput = true, // the member exits with this process
         };
-        // Snapshots are written there and then moved to their place: on the same disk, and what is left over goes.
+        // Snapshots are written to TMPDIR and then moved. This keeps them on one disk and cleans up leftovers.
         start.Environment["TMPDIR"] = _directory.Path;
         _processes[member] = Process.Start(start)!;
     }

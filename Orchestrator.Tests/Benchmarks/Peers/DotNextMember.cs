@@ -15,24 +15,22 @@ using Orchestrator.Tests.Benchmarks.Raft;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>
-/// One member of a group made of the package DotNext.Net.Cluster, in a process of its own. Tests ask it over a socket.
-/// </summary>
+/// <summary>One DotNext.Net.Cluster member in its own process. Tests send it requests over a socket.</summary>
 internal sealed class DotNextMember(RaftCluster cluster, DotNextState state)
 {
     private const int LowerElectionMilliseconds = 1000;
 
-    /// <summary>Until whoever started it is gone, and with that its end of the standard input.</summary>
+    /// <summary>Runs until the parent process exits, which closes standard input.</summary>
     public static async Task RunAsync(DotNextSetup setup)
     {
-        File.Delete(setup.Socket); // of the life before, which may have been killed
+        File.Delete(setup.Socket); // left over if the previous process was killed
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.ListenUnixSocket(setup.Socket));
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
         await using var app = builder.Build();
 
         await using var state = new DotNextState(Path.Combine(setup.Data, "snapshots"), setup.SnapshotEntries);
-        // Before the log is made: that begins behind the snapshot that it finds here.
+        // Restore before creating the log, which starts after the restored snapshot.
         await state.RestoreAsync();
         await using var log = new WriteAheadLog(LogOptions(setup), state);
         using var cluster = new RaftCluster(Configuration(setup, app.Services.GetRequiredService<ILoggerFactory>()))
@@ -47,15 +45,15 @@ internal sealed class DotNextMember(RaftCluster cluster, DotNextState state)
     }
 
     /// <summary>
-    /// All that decides what of the log survives. The package flushes what is appended before it is committed, and with
-    /// each commit writes the checkpoint up to which the log is read at a start. That cannot be turned off: the options
-    /// for it, FlushOnCommit and FlushInterval, are obsolete and have no effect.
+    /// The options that affect log durability. The package flushes appended entries before committing them. Each commit
+    /// writes the checkpoint up to which the log is read at startup. This cannot be turned off: FlushOnCommit and
+    /// FlushInterval are obsolete and have no effect.
     /// </summary>
     private static WriteAheadLog.Options LogOptions(DotNextSetup setup) => new()
     {
         Location = Path.Combine(setup.Data, "log"),
-        // The default: pages are mapped files, and what was written to them outlives a killed process even before it is
-        // flushed. The other choice, private memory, is said to be faster, and does not.
+        // The default: pages are memory-mapped files, so even unflushed writes survive a killed process.
+        // The alternative, private memory, is reportedly faster but loses them.
         MemoryManagement = WriteAheadLog.MemoryManagementStrategy.SharedMemory,
     };
 
@@ -64,12 +62,12 @@ internal sealed class DotNextMember(RaftCluster cluster, DotNextState state)
         var self = new IPEndPoint(DotNextSetup.Address, setup.Ports[setup.Member]);
         var configuration = new RaftCluster.TcpConfiguration(self)
         {
-            // As long as ours and etcd's, the upper one twice the lower as recommended: with the default of 150 ms a
-            // busy machine would elect again and again. Limits for connections and requests follow from it.
+            // Matches swarmnet and etcd; the upper timeout is twice the lower, as recommended. The default of 150 ms
+            // causes repeated elections on a busy machine. Connection and request timeouts derive from these.
             LowerElectionTimeout = LowerElectionMilliseconds,
             UpperElectionTimeout = 2 * LowerElectionMilliseconds,
-            // All members are known from the start and stay the same, so nobody begins alone, nobody is announced, and
-            // the list needs no file: each start gives it again.
+            // Membership is static, so no member bootstraps alone or is announced.
+            // The member list is passed at every start and needs no file.
             ColdStart = false,
             ConfigurationStorage = null,
             SslOptions = Tls(setup.Directory),
@@ -115,14 +113,14 @@ internal sealed class DotNextMember(RaftCluster cluster, DotNextState state)
         app.MapPost("/load", LoadAsync);
     }
 
-    /// <summary>Acknowledged when the package says that the entry is committed.</summary>
+    /// <summary>Acknowledges the write once the package reports the entry as committed.</summary>
     private async Task<IResult> PutAsync(string key)
     {
         if (cluster.LeadershipToken.IsCancellationRequested)
             return Refusal("this member does not lead");
         try
         {
-            // Without a token: nothing that a client does ends it halfway.
+            // No cancellation token: a client must not abort the write halfway.
             await cluster.ReplicateAsync(DotNextState.Put(key), token: CancellationToken.None);
             return Results.Ok();
         }
@@ -132,7 +130,7 @@ internal sealed class DotNextMember(RaftCluster cluster, DotNextState state)
         }
     }
 
-    /// <summary>What this member has applied, once that is all that was committed when it was asked.</summary>
+    /// <summary>Returns the state once every entry committed before the request has been applied.</summary>
     private async Task<IResult> ReadAsync(CancellationToken ct)
     {
         try

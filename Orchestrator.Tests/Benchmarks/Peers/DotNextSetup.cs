@@ -3,19 +3,19 @@ using System.Net;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>What a member of a DotNext group is told on its command line.</summary>
-/// <param name="Directory">of the group; each member has one of its own in it</param>
-/// <param name="Member">which of the ports is its own</param>
-/// <param name="SnapshotEntries">after so many entries it takes a snapshot</param>
+/// <summary>The command-line arguments of a DotNext member.</summary>
+/// <param name="Directory">the group's directory, with one subdirectory per member</param>
+/// <param name="Member">index of this member's port</param>
+/// <param name="SnapshotEntries">log entries between snapshots</param>
 internal sealed record DotNextSetup(string Directory, int Member, int SnapshotEntries, ImmutableArray<int> Ports)
 {
     /// <summary>
-    /// Connections go out from 127.0.0.1 and may take any free port there, also that of a member that is just being
-    /// started again; here they cannot.
+    /// Outgoing connections use 127.0.0.1 and could take the port of a restarting member there.
+    /// They cannot take ports on this address.
     /// </summary>
     public static readonly IPAddress Address = IPAddress.Parse("127.0.0.2");
 
-    /// <summary>Where it answers tests.</summary>
+    /// <summary>The socket for requests from tests.</summary>
     public string Socket => Path.Combine(Directory, $"s{Member}");
 
     public string Data => Path.Combine(Directory, $"m{Member}");

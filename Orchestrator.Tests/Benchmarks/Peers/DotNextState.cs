@@ -11,8 +11,8 @@ namespace Orchestrator.Tests.Benchmarks.Peers;
 internal sealed record DotNextContents(long Applied, ImmutableSortedDictionary<string, long> Keys);
 
 /// <summary>
-/// The state machine of a DotNext member: state in memory, snapshots on disk, made of the class that the package has
-/// for that, so when a snapshot is written, restored and removed is the package's own doing.
+/// The state machine of a DotNext member, with state in memory and snapshots on disk. The package's base class decides
+/// when a snapshot is written, restored and removed.
 /// </summary>
 internal sealed class DotNextState(string directory, int snapshotEntries)
     : SimpleStateMachine(new DirectoryInfo(directory))
@@ -21,15 +21,14 @@ internal sealed class DotNextState(string directory, int snapshotEntries)
 
     private DotNextContents _contents = new(0, ImmutableSortedDictionary<string, long>.Empty);
 
-    /// <summary>All that was applied until now.</summary>
     public DotNextContents Contents => Volatile.Read(ref _contents);
 
-    /// <param name="bytes">the least size: what is missing is filled up</param>
+    /// <param name="bytes">minimum size; shorter commands are padded</param>
     public static byte[] Put(string key, int bytes = 0) => Encoding.UTF8.GetBytes($"{key} ".PadRight(bytes, 'x'));
 
     protected override ValueTask<bool> ApplyAsync(LogEntry entry, CancellationToken token)
     {
-        // A leader begins its term with an empty one. Snapshots do not come here.
+        // A leader begins its term with an empty entry. Snapshots are not passed to this method.
         if (entry.TryGetPayload(out var payload) && !payload.IsEmpty)
         {
             var end = payload.PositionOf(End) ?? throw new InvalidDataException($"entry {entry.Index} is nobody's");

@@ -2,35 +2,32 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>Three members, each a process with a disk, that share keys: whoever's consensus it is.</summary>
+/// <summary>A replicated key store on any consensus implementation: three processes, each with a disk.</summary>
 internal interface IPeerGroup : IAsyncDisposable
 {
-    /// <summary>One a member.</summary>
+    /// <summary>One socket per member.</summary>
     ImmutableArray<ApiSocket> Apis { get; }
 
-    /// <summary>What is posted to put a key. It is made once, or never.</summary>
+    /// <summary>The POST request that puts a key. It takes effect at most once.</summary>
     (string Url, JsonNode Body) Write(string key);
 
-    /// <summary>
-    /// Where a member shows what it has applied, but not before that is all that was committed when it was asked.
-    /// </summary>
+    /// <summary>Returns a member's state once every entry committed before the request has been applied.</summary>
     string ReadUrl { get; }
 
-    /// <param name="state">as the member showed it: of all members the same text, when they agree</param>
+    /// <param name="state">a member's response; members that agree return identical text</param>
     IEnumerable<string> KeysIn(JsonNode state);
 
-    /// <summary>The process.</summary>
     int Pid(int member);
 
-    /// <param name="but">not this one, and it is not asked</param>
+    /// <param name="but">a member to exclude; it is not queried</param>
     Task<int> LeaderAsync(int? but = null);
 
-    /// <summary>All at once.</summary>
+    /// <summary>Kills all members at once.</summary>
     Task Kill9Async();
 
-    /// <summary>All, after they were killed. Completes when each answers.</summary>
+    /// <summary>Restarts all members after a kill. Completes when each responds.</summary>
     Task StartAgainAsync();
 
-    /// <summary>The end of each log.</summary>
+    /// <summary>The tail of each member's log.</summary>
     string LastWords();
 }

@@ -4,9 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>
-/// One certificate for all members of a group, as servers and as clients, since ours speak TLS on both sides too.
-/// </summary>
+/// <summary>One server and client certificate for all members, since swarmnet's managers use mutual TLS too.</summary>
 internal static class PeerCertificates
 {
     public const string Authority = "ca.pem";
@@ -14,7 +12,7 @@ internal static class PeerCertificates
     public const string Key = "peer.key";
 
     /// <summary>Writes the three files.</summary>
-    /// <param name="address">of every member</param>
+    /// <param name="address">the address that all members share</param>
     public static void Write(string directory, IPAddress address)
     {
         var now = TimeProvider.System.GetUtcNow();

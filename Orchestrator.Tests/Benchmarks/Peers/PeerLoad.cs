@@ -2,7 +2,7 @@ using Orchestrator.Tests.Integration.Chaos;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>Clients that put one key after the other, each key once, at whichever member takes it.</summary>
+/// <summary>Clients that put unique keys sequentially, at any member that accepts the write.</summary>
 internal sealed class PeerLoad : IAsyncDisposable
 {
     private const int Clients = 6;
@@ -22,7 +22,7 @@ internal sealed class PeerLoad : IAsyncDisposable
         _running = Task.WhenAll(Enumerable.Range(0, Clients).Select(RunAsync));
     }
 
-    /// <summary>A key that nobody has put before, and that nobody puts again.</summary>
+    /// <summary>Puts a unique key.</summary>
     public static async Task<WriteOutcome> PutAsync(
         IPeerGroup group, int member, History history, TimeSpan? limit = null)
     {
@@ -36,7 +36,7 @@ internal sealed class PeerLoad : IAsyncDisposable
         return outcome;
     }
 
-    /// <summary>Completes when every client has had its last answer.</summary>
+    /// <summary>Completes when every client has received its last response.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
@@ -58,7 +58,7 @@ internal sealed class PeerLoad : IAsyncDisposable
         {
             await pace.WaitForNextTickAsync(CancellationToken.None);
             if (await PutAsync(_group, member % _group.Apis.Length, _history) != WriteOutcome.Acknowledged)
-                member++; // it may be another one that leads
+                member++; // another member may be the leader
         }
     }
 }

@@ -4,11 +4,11 @@ using Orchestrator.Tests.Integration.Peers;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>Rounds for as long as one likes: <c>scripts/chaos.sh --peer</c>, which reads the last line.</summary>
+/// <summary>Runs fault rounds for a given time. <c>scripts/chaos.sh --peer</c> reads the last line.</summary>
 [Explicit("needs scripts/chaos.sh"), Category("Long"), NonParallelizable]
 internal sealed class PeerLongRun
 {
-    /// <summary>As the product's managers take them under faults.</summary>
+    /// <summary>The snapshot interval of swarmnet's managers in chaos tests.</summary>
     private const int SnapshotEntries = 500;
 
     private const int RoundsOfAGroup = 10;
@@ -32,13 +32,13 @@ internal sealed class PeerLongRun
         var tally = new PeerTally(fault, []);
         var chance = new Random(seed);
         var clock = Stopwatch.StartNew();
-        bool GoesOn() => tally.Rounds.IsEmpty || clock.Elapsed < ChaosScript.Time;
-        while (GoesOn())
+        bool ShouldContinue() => tally.Rounds.IsEmpty || clock.Elapsed < ChaosScript.Time;
+        while (ShouldContinue())
         {
             await using var group = await StartAsync();
             var rounds = new PeerRounds(group, chance);
-            // What one round spoils stays spoilt, and a state that only grows makes rounds slow.
-            for (var left = RoundsOfAGroup; left > 0 && GoesOn(); left--)
+            // Replace the group regularly: damage from a round persists, and a growing state slows rounds down.
+            for (var left = RoundsOfAGroup; left > 0 && ShouldContinue(); left--)
             {
                 var verdict = await rounds.TellAsync(fault);
                 tally = tally with { Rounds = tally.Rounds.Add(verdict) };

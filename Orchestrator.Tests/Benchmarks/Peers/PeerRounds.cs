@@ -3,14 +3,14 @@ using Orchestrator.Tests.Integration.Peers;
 
 namespace Orchestrator.Tests.Benchmarks.Peers;
 
-/// <summary>Clients write, a fault strikes once, and when all is well again everything must be there.</summary>
+/// <summary>Injects one fault while clients write, then checks after recovery that no write was lost.</summary>
 internal sealed class PeerRounds(IPeerGroup group, Random chance)
 {
     public const string Kill = "kill";
     public const string Freeze = "freeze";
 
-    /// <summary>For members to agree when nobody writes any more; they need some milliseconds.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    /// <summary>Time for members to converge after writes stop. They normally need milliseconds.</summary>
+    private static readonly TimeSpan SettleTimeout = TimeSpan.FromSeconds(30);
 
     private readonly History _history = new("peer");
 
@@ -22,7 +22,7 @@ internal sealed class PeerRounds(IPeerGroup group, Random chance)
         {
             await using (var load = new PeerLoad(group, _history))
             {
-                // So that there is a snapshot, or none, or one is just being taken.
+                // A random count, so the fault comes before, during or after a snapshot.
                 await _history.ProgressAsync(chance.Next(50, 2000), "no fault has come yet");
                 await (fault == Kill ? KillAsync(load) : FreezeAsync(load));
             }
@@ -34,7 +34,7 @@ internal sealed class PeerRounds(IPeerGroup group, Random chance)
         }
     }
 
-    /// <summary>All members at once, in the middle of writes.</summary>
+    /// <summary>Kills all members at once, in the middle of writes.</summary>
     private async Task KillAsync(PeerLoad load)
     {
         await group.Kill9Async();
@@ -42,28 +42,28 @@ internal sealed class PeerRounds(IPeerGroup group, Random chance)
         await group.StartAgainAsync();
     }
 
-    /// <summary>The leader stands still until another one leads, and wakes up as if no time had passed.</summary>
+    /// <summary>Freezes the leader until another is elected, then resumes it with its stale state.</summary>
     private async Task FreezeAsync(PeerLoad load)
     {
         var leader = await group.LeaderAsync();
         Programs.Kill(group.Pid(leader), "STOP");
         await group.LeaderAsync(but: leader);
         await _history.ProgressAsync(chance.Next(1, 500), "the leader was frozen and there is another one");
-        // These wait in its socket: the first that it does is to take them, as the leader that it was.
-        var asked = Task.WhenAll(
-            Enumerable.Range(0, 3).Select(_ => PeerLoad.PutAsync(group, leader, _history, Patience)));
+        // These requests queue in the frozen leader's socket. It handles them first, still acting as leader.
+        var queued = Task.WhenAll(
+            Enumerable.Range(0, 3).Select(_ => PeerLoad.PutAsync(group, leader, _history, SettleTimeout)));
         await _history.ProgressAsync(20, "the leader is frozen");
         Programs.Kill(group.Pid(leader), "CONT");
         await _history.ProgressAsync(chance.Next(1, 500), "the leader came back");
         await load.StopAsync();
-        await asked;
+        await queued;
     }
 
-    /// <summary>What each member shows when all show the same, or when they had long enough for that.</summary>
+    /// <summary>Returns each member's state once all agree, or after the timeout.</summary>
     private async Task<ImmutableArray<PeerReading?>> SettleAsync()
     {
         var attempts = 0;
-        // Committed after all others: whoever has applied it has applied them.
+        // This write commits last, so a member that has applied it has applied all others.
         await Eventually.Get("a write after the fault",
             () => PeerLoad.PutAsync(group, attempts++ % group.Apis.Length, _history),
             outcome => outcome == WriteOutcome.Acknowledged);
@@ -72,11 +72,11 @@ internal sealed class PeerRounds(IPeerGroup group, Random chance)
         {
             await Eventually.Get("the same state everywhere",
                 async () => members = [.. await Task.WhenAll(group.Apis.Select(ReadAsync))],
-                all => all.All(member => member is not null && member.Text == all[0]!.Text), Patience);
+                all => all.All(member => member is not null && member.Text == all[0]!.Text), SettleTimeout);
         }
         catch (AssertionException)
         {
-            // It is for the judge to say what that means.
+            // The verdict evaluates the disagreement.
         }
         return members;
     }

@@ -28,7 +28,6 @@ internal sealed class EtcdGroup : IAsyncDisposable
     {
     }
 
-    /// <summary>Whether the program is installed.</summary>
     public static bool IsInstalled => Programs.Find("etcd") is not null;
 
     public IEnumerable<int> Pids => _members.Select(member => member.Id);
@@ -106,7 +105,7 @@ internal sealed class EtcdGroup : IAsyncDisposable
         BaseAddress = new Uri($"http://127.0.0.1:{_ports[member]}"),
     };
 
-    /// <summary>Its number; -1 while there is none.</summary>
+    /// <summary>The leader's index, or -1 if there is no leader.</summary>
     private async Task<int> LeaderAsync()
     {
         for (var member = 0; member < Members; member++)
@@ -118,7 +117,7 @@ internal sealed class EtcdGroup : IAsyncDisposable
         return -1;
     }
 
-    /// <summary>A <c>PutRequest</c> (1: key, 2: value) behind the five bytes of gRPC.</summary>
+    /// <summary>A <c>PutRequest</c> (1: key, 2: value) after the five-byte gRPC prefix.</summary>
     private static byte[] Message(string key, byte[] value)
     {
         var body = new MemoryStream();

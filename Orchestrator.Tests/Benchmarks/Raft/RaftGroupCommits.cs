@@ -5,10 +5,10 @@ using Orchestrator.Tests.Benchmarks.Peers;
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
 /// <summary>
-/// Commits of three managers, three processes on one disk, and in turns with them of three members of etcd and of the
-/// package DotNext.Net.Cluster. Our clients are in the leader's process and propose to it directly, and so do DotNext's;
-/// etcd's are in this process, and come over gRPC without TLS. Every time the leader has applied a commit before the client
-/// goes on, and a majority has flushed it, as far as the peers keep their word.
+/// Measures commits of three managers (three processes, one disk), alternating with three-member groups of etcd and
+/// DotNext.Net.Cluster. The swarmnet and DotNext clients propose directly in the leader's process. The etcd clients run
+/// in this process and use gRPC without TLS. A client continues only after the leader has applied its commit and a
+/// majority has flushed it, assuming that the peers keep their guarantees.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class RaftGroupCommits
@@ -66,9 +66,7 @@ internal sealed class RaftGroupCommits
         Figures.Report("raft.vs_etcd.ratio", Ratio(ours, theirs), "");
     }
 
-    /// <summary>
-    /// Of one client, beside what no such commit can do without: a flush and two round trips. And beside DotNext's.
-    /// </summary>
+    /// <summary>Compares one client's latency with DotNext and with the minimum: a flush and two round trips.</summary>
     [Test]
     public async Task Latency()
     {

@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
 /// <summary>
-/// A large cluster's state that stays as it is: services that were scaled to nothing while all of their hosts were lost,
-/// so each task is to be removed, and waits for its node to come back or to be given up after a day.
+/// A large, stable cluster state: services that were scaled to zero while all their hosts were down. Each task awaits
+/// removal until its node returns or is given up after a day.
 /// </summary>
 internal static class RaftGroupContent
 {
@@ -13,7 +13,7 @@ internal static class RaftGroupContent
     private const int Nodes = 100;
     private const int ServicesAtOnce = 50;
 
-    /// <summary>In large transactions.</summary>
+    /// <summary>Creates the state in large transactions.</summary>
     public static IEnumerable<Change[]> Transactions()
     {
         var now = TimeProvider.System.GetUtcNow();

@@ -10,8 +10,8 @@ using Orchestrator.Manager.Api;
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
 /// <summary>
-/// A cluster whose first manager runs in this process, made of what the daemon is made of, and leads; the other managers
-/// are daemons. So commands can be proposed without an API in between, and the rest of their way is the product's.
+/// A cluster whose leader runs in this process, built from the daemon's components. The other managers are daemons.
+/// Commands can be proposed without the API and then take the production code path.
 /// </summary>
 internal sealed class RaftGroupHost : IAsyncDisposable
 {
@@ -38,13 +38,13 @@ internal sealed class RaftGroupHost : IAsyncDisposable
 
     public IReadOnlyList<DaemonProcess> Daemons => _daemons;
 
-    /// <summary>On a machine that is too busy another one may have taken over.</summary>
+    /// <summary>On an overloaded machine another manager may have become leader.</summary>
     public bool Leads => Manager.Group.Status.Leader == Self;
 
-    /// <summary>Of the manager here.</summary>
+    /// <summary>The node ID of the in-process manager.</summary>
     public NodeId Self => _node.Status.NodeId!.Value;
 
-    /// <summary>Where the manager here listens for the cluster, <c>ip:port</c>.</summary>
+    /// <summary>The cluster address of the in-process manager, <c>ip:port</c>.</summary>
     public string Address => Store.Current.Node(Self)!.ManagerAddress;
 
     private int Voters => Manager.Group.Status.Voters;
@@ -52,7 +52,7 @@ internal sealed class RaftGroupHost : IAsyncDisposable
     /// <summary>A directory on the disk that is measured.</summary>
     public string Scratch => _directory.Path;
 
-    /// <param name="daemons">managers besides the one here</param>
+    /// <param name="daemons">number of managers besides the in-process one</param>
     public static async Task<RaftGroupHost> StartAsync(int daemons)
     {
         var host = new RaftGroupHost();
@@ -70,7 +70,7 @@ internal sealed class RaftGroupHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes when the daemon has a vote.</summary>
+    /// <summary>Completes when the daemon is a voter.</summary>
     public async Task<DaemonProcess> AddDaemonAsync()
     {
         var daemon = await StartDaemonAsync();
@@ -78,7 +78,7 @@ internal sealed class RaftGroupHost : IAsyncDisposable
         return daemon;
     }
 
-    /// <summary>A daemon that is no manager yet.</summary>
+    /// <summary>Starts a daemon without joining it.</summary>
     public async Task<DaemonProcess> StartDaemonAsync()
     {
         _daemons.Add(await DaemonProcess.StartAsync(new DaemonSetup
@@ -88,7 +88,7 @@ internal sealed class RaftGroupHost : IAsyncDisposable
         return _daemons[^1];
     }
 
-    /// <summary>Completes when that daemon has a vote: the leader gives it when little of the log is missing there.</summary>
+    /// <summary>Completes when the daemon is a voter. The leader promotes it once it has nearly caught up.</summary>
     public async Task JoinAsync(DaemonProcess daemon)
     {
         var voters = Voters;
@@ -97,10 +97,10 @@ internal sealed class RaftGroupHost : IAsyncDisposable
         await Eventually.True("a vote for the new manager", () => Voters > voters);
     }
 
-    /// <summary>This process is no manager any more; one of the daemons leads.</summary>
+    /// <summary>Makes the in-process manager leave, so one of the daemons becomes leader.</summary>
     public Task LeaveAsync() => _node.LeaveAsync(force: true, CancellationToken.None);
 
-    /// <summary>A certificate by the cluster's CA.</summary>
+    /// <summary>Issues a certificate from the cluster's CA.</summary>
     public NodeIdentity Issue(NodeId node, NodeRole role)
     {
         var cluster = Store.Current.Cluster!;

@@ -32,7 +32,7 @@ internal sealed class RaftGroupLeaderLoss
         Figures.Report("raft.leader_loss_to_write_s.max", seconds.Max(), "s");
     }
 
-    /// <summary>Again and again until it is accepted.</summary>
+    /// <summary>Retries until the write is accepted.</summary>
     private static async Task WriteAsync(DaemonProcess manager, string name)
     {
         using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(20));

@@ -8,21 +8,21 @@ using Orchestrator.Raft.Transport;
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
 /// <summary>
-/// Round trips to a manager's process on its cluster port, over a standing connection with TLS on both sides: the question
-/// that managers ask each other for their links, which is answered at once from memory.
+/// Measures round trips to a manager's cluster port over a persistent mutual TLS connection. It uses the peer-links
+/// request, which the manager serves from memory.
 /// </summary>
 internal static class RaftGroupPing
 {
     private static readonly int Warmup = BenchmarkSize.Of(300, smoke: 1);
     private static readonly int Rounds = BenchmarkSize.Of(1001, smoke: 3);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan RunTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>The median, in milliseconds.</summary>
     /// <param name="member">which of the other members</param>
     public static async Task<double> MeasureAsync(RaftGroupHost group, GroupMember member)
     {
-        using var limit = new CancellationTokenSource(Patience);
-        // Another certificate of the manager in this process: strangers get no answer.
+        using var limit = new CancellationTokenSource(RunTimeout);
+        // A second certificate for the in-process manager: unknown clients get no response.
         using var identity = group.Issue(group.Self, NodeRole.Manager);
         var connector = ClusterConnector.ForNode(new LiveIdentity(identity), TimeProvider.System);
         using var client = new HttpClient(connector.CreateHandler())

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Benchmarks.DaemonHost;
 
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
-/// <summary>What a large state costs managers: a new one, each in memory, each at its start.</summary>
+/// <summary>Measures catch-up time, memory and restart time of managers with a large state.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class RaftGroupState
 {
@@ -34,9 +34,9 @@ internal sealed class RaftGroupState
     }
 
     /// <summary>
-    /// A fourth manager gets a snapshot and what comes behind it while clients write: half of what the group can do, since
-    /// all managers share the processors here, and at the full rate a newcomer's own work would take its part of them from
-    /// the others whatever the leader does.
+    /// A fourth manager receives a snapshot and the later entries while clients write at half the maximum rate.
+    /// All managers share the CPUs here, so at the full rate the new manager would slow the others down regardless of
+    /// the leader's behaviour.
     /// </summary>
     private static async Task CatchUpAsync(RaftGroupHost group)
     {
@@ -62,7 +62,7 @@ internal sealed class RaftGroupState
         return Stopwatch.GetElapsedTime(start);
     }
 
-    /// <summary>From the end of each manager, by force, to its answer from confirmed state.</summary>
+    /// <summary>Measures the time from killing each manager to its first response from confirmed state.</summary>
     private static async Task RestartAsync(RaftGroupHost group)
     {
         var times = new List<double>();

@@ -3,8 +3,8 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Benchmarks.Raft;
 
-/// <summary>Clients that each put a service of their own again and again, by transactions of 256 bytes.</summary>
-/// <remarks>A service without tasks: nobody has anything to do because of it.</remarks>
+/// <summary>Clients that each update their own service repeatedly, in transactions of 256 bytes.</summary>
+/// <remarks>The services have no tasks, so the updates cause no further work.</remarks>
 internal sealed class RaftGroupWriters
 {
     public const int CommandBytes = 256;

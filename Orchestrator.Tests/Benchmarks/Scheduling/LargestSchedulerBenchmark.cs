@@ -3,7 +3,7 @@ using Orchestrator.Tests.Support.Scheduling;
 
 namespace Orchestrator.Tests.Benchmarks.Scheduling;
 
-/// <summary>In a process of its own: what it takes at most is one of its figures.</summary>
+/// <summary>Runs in its own process, because peak memory is one of its results.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class LargestSchedulerBenchmark
 {

@@ -6,10 +6,10 @@ using Orchestrator.Tests.Benchmarks.Sessions;
 namespace Orchestrator.Tests.Benchmarks.Scheduling;
 
 /// <summary>
-/// End to end, without the API: services are created, the controllers make their tasks and place them, each step a
-/// transaction that two of three managers have flushed. Each node has the session of a simulated agent that gets its tasks
-/// and reports them running, through the log as well, while others are still placed. All of it shares one machine: the
-/// leader and the agents are in this process, the other managers are two daemons. Tasks of earlier rounds stay.
+/// Measures placement end to end, without the API. The controllers create and place the tasks of new services. Each
+/// step is a transaction flushed by two of three managers. Simulated agents receive tasks and report them running,
+/// also through the log, while placement continues. The leader and the agents run in this process, and two managers
+/// are daemons on the same machine. Tasks of earlier rounds remain.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class PlacementBenchmark
@@ -57,10 +57,10 @@ internal sealed class PlacementBenchmark
         return seconds;
     }
 
-    private static async Task UntilAsync(RaftGroupHost group, Func<StateSnapshot, bool> isSo, CancellationToken ct)
+    private static async Task UntilAsync(RaftGroupHost group, Func<StateSnapshot, bool> condition, CancellationToken ct)
     {
         await foreach (var change in group.Store.WatchAsync(after: 0, ct))
-            if (isSo(change.Snapshot))
+            if (condition(change.Snapshot))
                 return;
     }
 

@@ -3,8 +3,8 @@ using Orchestrator.Tests.Support.Scheduling;
 namespace Orchestrator.Tests.Benchmarks.Scheduling;
 
 /// <summary>
-/// Snapshots in, transactions out and applied, in memory: each task is a service of its own, as hard as it gets, since
-/// nothing is decided for two at once.
+/// Measures the scheduler in memory, from snapshot to applied transaction. Each task has its own service. This is the
+/// worst case, because no decision is shared between tasks.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class SchedulerBenchmark
@@ -99,7 +99,7 @@ internal sealed class SchedulerBenchmark
         },
     };
 
-    /// <summary>To one of the hundred services that were placed first.</summary>
+    /// <summary>Adds an affinity to one of the first hundred services.</summary>
     private static ServiceSpec Affine(ServiceSpec spec, int number) =>
         number < 100 ? spec : WithAffinity(spec, $"service==service-{number % 100}");
 

@@ -5,9 +5,9 @@ using Orchestrator.Tests.Benchmarks.Peers;
 namespace Orchestrator.Tests.Benchmarks.Services;
 
 /// <summary>
-/// Thirty tasks on three real engines: all replaced by a rolling update, ten at a time, and all running again after a host
-/// was lost. The engines' own Swarm mode does the same on the same hosts, with the same settings: no pulls, 1 s heartbeats
-/// and no restart delay. The loss of a host is then measured again with each side's defaults.
+/// Measures thirty tasks on three real engines: a rolling update, ten at a time, and recovery from a lost host.
+/// Docker's Swarm mode is measured on the same hosts with the same settings: no pulls, 1 s heartbeats and no restart
+/// delay. The loss of a host is then measured again with each side's defaults.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class LifecycleBenchmark
@@ -111,7 +111,7 @@ internal sealed class LifecycleBenchmark
             async (slot, _) => await act(engines[slot % Hosts], slot));
     }
 
-    /// <summary>A new service each time, so that the host always has a third of the tasks.</summary>
+    /// <summary>Creates a new service each time, so the lost host always has a third of the tasks.</summary>
     /// <returns>seconds until all tasks run on the other hosts</returns>
     private async Task<double> LoseHostAsync(ApiSocket api, JsonObject service)
     {
@@ -143,7 +143,7 @@ internal sealed class LifecycleBenchmark
     private static JsonNode Container(JsonNode spec, bool isTask = false) =>
         (isTask ? spec : spec["TaskTemplate"]!)["ContainerSpec"]!;
 
-    /// <summary>It ends when it is told to: else the grace period would be what is measured.</summary>
+    /// <summary>The task exits on SIGTERM. Otherwise the benchmark would measure the stop grace period.</summary>
     private static JsonObject Service()
     {
         var service = ServiceSpecs.Service("web", Replicas, "busybox:local", "sh", "-c", Script);

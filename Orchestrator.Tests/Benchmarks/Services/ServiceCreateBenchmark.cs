@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Benchmarks.Services;
 
-/// <summary>Service creates over the API of a real daemon, every one on disk before it is answered.</summary>
+/// <summary>Measures service creation over a real daemon's API. Each is on disk before the response.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class ServiceCreateBenchmark
 {
@@ -28,7 +28,7 @@ internal sealed class ServiceCreateBenchmark
         }
         Figures.Report("api.service_creates_per_s", Figures.Median(rates), "1/s");
         Figures.Report("api.service_create_p50_ms", Figures.Median(times), "ms");
-        await DrainAsync(daemon); // the tasks are made and weighed, but nothing is started
+        await DrainAsync(daemon); // tasks are created and evaluated by the scheduler, but not started
         var busy = await TimedAsync(daemon, "b", CreatesWithTask, replicas: 1, times);
         Figures.Report("api.service_creates_replicas_1_per_s", Clients * CreatesWithTask / busy, "1/s");
         Assert.That((await daemon.Api.ReadAsync("/services")).AsArray(),
@@ -50,7 +50,7 @@ internal sealed class ServiceCreateBenchmark
             ClientAsync(daemon.Socket, $"{name}-{client}", each, replicas)))).SelectMany(times => times),
     ];
 
-    /// <summary>One connection of its own, one request after the other.</summary>
+    /// <summary>Sends sequential requests over a dedicated connection.</summary>
     private static async Task<double[]> ClientAsync(string socket, string name, int count, int replicas)
     {
         using var api = new ApiSocket(socket);

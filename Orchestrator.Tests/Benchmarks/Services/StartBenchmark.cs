@@ -4,9 +4,9 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Tests.Benchmarks.Services;
 
 /// <summary>
-/// From the create call to all tasks running, on three real engines, against what the engines alone need for the same
-/// containers, each on the engine where swarmnet has put it: an engine that has just started a container starts the
-/// next one sooner. The two take turns, so that what else happens on the machine hits both.
+/// Measures the time from service creation to all tasks running on three real engines, against the bare engines.
+/// Each bare container runs on the engine that swarmnet chose, because an engine that has just started a container
+/// starts the next one faster. The two measurements alternate, so background load affects both.
 /// </summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class StartBenchmark
@@ -14,23 +14,20 @@ internal sealed class StartBenchmark
     private const int Hosts = 3;
     private const int Parallel = 10;
 
-    /// <summary>
-    /// Started before anything is measured: .NET compiles what runs often anew, which takes processor time from the first
-    /// few dozen starts of a daemon.
-    /// </summary>
+    /// <summary>Warm-up: JIT recompilation of hot code takes CPU time from a daemon's first few dozen starts.</summary>
     private static readonly int WarmTasks = BenchmarkSize.Of(30, smoke: 0);
 
-    /// <summary>To look takes processor time from what is looked at; to look late counts against us.</summary>
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(10);
+    /// <summary>Frequent polling takes CPU time from the daemons; late polling inflates the measured time.</summary>
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The kernel takes namespaces of removed containers apart in the background.</summary>
+    /// <summary>The kernel tears down namespaces of removed containers in the background.</summary>
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(1);
 
     private LabCluster _cluster = null!;
     private ApiSocket[] _engines = [];
 
-    /// <summary>Containers that each engine has all the time.</summary>
-    private int _standing;
+    /// <summary>Containers that run permanently on each engine.</summary>
+    private int _permanent;
 
     [OneTimeSetUp]
     public async Task UpAsync()
@@ -53,8 +50,8 @@ internal sealed class StartBenchmark
     public Task Create_to_running(int replicas, int rounds) => CompareAsync("start", replicas, rounds, null);
 
     /// <summary>
-    /// The bare containers are on a network that somebody made on their engine: it does more for them than on its default
-    /// one. The cluster's network is there before too: a task on each host keeps it.
+    /// The bare containers use a user-defined network, for which the engine does more work than for the default one.
+    /// The overlay network also exists in advance: one task on each host keeps it set up.
     /// </summary>
     [TestCase(1, 11)]
     [TestCase(30, 5)]
@@ -67,9 +64,9 @@ internal sealed class StartBenchmark
         (await _cluster.Manager.SwarmnetAsync(
             "service", "create", "--name", name, "--replicas", $"{Hosts}", "--replicas-max-per-node", "1",
             "--network", name, "busybox:local", "sleep", "36000")).Succeeded();
-        _standing = 1;
+        _permanent = 1;
         await CompareAsync("network.start", replicas, rounds, name);
-        _standing = 0;
+        _permanent = 0;
         (await _cluster.Manager.SwarmnetAsync("service", "rm", name)).Succeeded();
         await SettleAsync();
     }
@@ -94,18 +91,18 @@ internal sealed class StartBenchmark
         Figures.Report($"{figures}.replicas_{replicas}.ratio", Figures.Median(swarm) / Figures.Median(bare), "");
     }
 
-    /// <returns>how long it took; how many containers each engine has got</returns>
+    /// <returns>the duration, and the number of containers on each engine</returns>
     private async Task<(TimeSpan Took, int[] Placed)> SwarmAsync(int replicas, int round, string? network)
     {
         var name = $"s{replicas}-{round}";
         var service = ServiceSpecs.Service(name, replicas, "busybox:local", "sleep", "36000");
-        service["TaskTemplate"]!["ContainerSpec"]!["StopGracePeriod"] = 1; // the end is not measured: be quick about it
-        service["Labels"] = new JsonObject { ["swarmnet.pull"] = "missing" }; // as the engine does it by itself
+        service["TaskTemplate"]!["ContainerSpec"]!["StopGracePeriod"] = 1; // shutdown is not measured
+        service["Labels"] = new JsonObject { ["swarmnet.pull"] = "missing" }; // the engine's own pull policy
         if (network is not null)
             service["TaskTemplate"]!["Networks"] = new JsonArray(new JsonObject { ["Target"] = network });
         var start = Stopwatch.GetTimestamp();
         await _cluster.Api.CreateAsync(service);
-        using var timer = new PeriodicTimer(Look * Math.Sqrt(replicas));
+        using var timer = new PeriodicTimer(PollInterval * Math.Sqrt(replicas));
         while ((await _cluster.Api.RunningAsync(name)).Length < replicas)
             await timer.WaitForNextTickAsync();
         var took = Stopwatch.GetElapsedTime(start);
@@ -125,7 +122,7 @@ internal sealed class StartBenchmark
     }
 
     private async Task<int> CountAsync(ApiSocket engine) =>
-        (await engine.ReadAsync("/containers/json?all=true")).AsArray().Count - _standing;
+        (await engine.ReadAsync("/containers/json?all=true")).AsArray().Count - _permanent;
 
     /// <summary>Each engine gets its share from ten clients at a time.</summary>
     private async Task<TimeSpan> BareAsync(int[] placed, int round, string network)

@@ -6,22 +6,22 @@ using Orchestrator.Tests.Benchmarks.DaemonHost;
 namespace Orchestrator.Tests.Benchmarks.Sessions;
 
 /// <summary>
-/// Three managers, each a process of its own, and many simulated nodes in this one: so what a manager takes of time and
-/// memory is told from what the nodes take.
+/// Three manager processes, and many simulated nodes in this process. This separates the managers' CPU time and memory
+/// from that of the nodes.
 /// </summary>
 internal sealed class Fleet : IAsyncDisposable
 {
     private const int Managers = 3;
 
-    /// <summary>Arguments: a process, and the managers that end after it, each with its directory: <c>pid:path</c>.</summary>
-    private const string EndThemAfter = """
+    /// <summary>Kills the managers once a process exits. Arguments: its pid, then each <c>pid:path</c>.</summary>
+    private const string CleanupScript = """
         trap '' INT TERM
         host=$1; shift
         while kill -0 "$host" 2>/dev/null; do sleep 1; done
         for manager; do kill -9 "${manager%%:*}" 2>/dev/null; rm -rf "${manager#*:}"; done
         """;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly List<DaemonProcess> _managers;
     private readonly Process _guard;
@@ -37,7 +37,7 @@ internal sealed class Fleet : IAsyncDisposable
     public static string? Baseline =>
         Environment.GetEnvironmentVariable("SWARMNET_BENCH_BASELINE") is { Length: > 0 } path ? path : null;
 
-    /// <param name="program">of the managers; null for the binary under test</param>
+    /// <param name="program">the managers' binary; null for the binary under test</param>
     public static async Task<Fleet> StartAsync(int nodes, CancellationToken ct, string? program = null)
     {
         // No manager runs in this process: it would raise the log format beyond that of an older SWARMNET_BINARY.
@@ -74,23 +74,23 @@ internal sealed class Fleet : IAsyncDisposable
         }
     }
 
-    /// <summary>A size that the environment may name.</summary>
+    /// <summary>Reads a size from an environment variable.</summary>
     public static int Setting(string variable, int usual) =>
         Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text
             ? int.Parse(text, CultureInfo.InvariantCulture)
             : usual;
 
-    /// <summary>Shown at once, while the measurement goes on.</summary>
+    /// <summary>Prints progress immediately, while the benchmark runs.</summary>
     public static void Say(string progress) => TestContext.Progress.WriteLine($"fleet: {progress}");
 
-    /// <summary>Of all managers, the leader first.</summary>
+    /// <summary>The memory of each manager, the leader first.</summary>
     public ImmutableArray<double> Megabytes() =>
     [
         DaemonBenchmark.Megabytes(Leader.Pid),
         .. _managers.Where(daemon => daemon != Leader).Select(daemon => DaemonBenchmark.Megabytes(daemon.Pid)),
     ];
 
-    /// <summary>That the leader's process has had of a processor.</summary>
+    /// <summary>The CPU time of the leader's process.</summary>
     public TimeSpan LeaderTime()
     {
         using var process = Process.GetProcessById(Leader.Pid);
@@ -108,19 +108,19 @@ internal sealed class Fleet : IAsyncDisposable
         return service;
     }
 
-    /// <summary>Completes when the nodes have started that many tasks, and the leader knows it.</summary>
+    /// <summary>Completes when that many tasks run and the leader has confirmed their statuses.</summary>
     public async Task RunAsync(int tasks, CancellationToken ct)
     {
-        using var look = new PeriodicTimer(Look);
+        using var poll = new PeriodicTimer(PollInterval);
         while (Nodes.Confirmed < tasks)
-            await look.WaitForNextTickAsync(ct);
+            await poll.WaitForNextTickAsync(ct);
     }
 
     /// <summary>Running tasks, as the leader counts them.</summary>
     public async Task<int> RunningAsync() => (await Leader.Api.ReadAsync("/services?status=true")).AsArray()
         .Sum(service => (int)service!["ServiceStatus"]!["RunningTasks"]!);
 
-    /// <summary>A node whose session has ended hears nothing any more: to wait on for it would never end.</summary>
+    /// <summary>Fails if a node's session ends: that node gets no more updates, so the wait would hang.</summary>
     public async Task WhileAllListenAsync(Task work)
     {
         if (await Task.WhenAny(work, Nodes.Ended) != work)
@@ -134,10 +134,10 @@ internal sealed class Fleet : IAsyncDisposable
         await EndAsync(_managers, _guard);
     }
 
-    /// <summary>A measurement that runs for minutes is ended by force now and then: its managers are not to stay.</summary>
+    /// <summary>Cleans up the managers if this long-running benchmark is killed.</summary>
     private static Process Guard(IEnumerable<DaemonProcess> managers) => Process.Start("/bin/sh",
     [
-        "-c", EndThemAfter, "sh", $"{Environment.ProcessId}",
+        "-c", CleanupScript, "sh", $"{Environment.ProcessId}",
         .. managers.Select(manager => $"{manager.Pid}:{manager.Scratch}"),
     ]);
 
@@ -149,7 +149,7 @@ internal sealed class Fleet : IAsyncDisposable
             await manager.DisposeAsync();
     }
 
-    /// <summary>Once the managers are as many as they are to be.</summary>
+    /// <summary>Returns the leader once all managers have joined.</summary>
     private static async Task<JsonNode> LeaderAsync(DaemonProcess manager)
     {
         var url = $"/nodes?filters={Uri.EscapeDataString("""{"role":["manager"]}""")}";

@@ -3,30 +3,30 @@ using System.Diagnostics;
 namespace Orchestrator.Tests.Benchmarks.Sessions;
 
 /// <summary>
-/// Fills a cluster with tasks. Services are created by the API; a task counts when its node has reported that it runs, and
-/// all that was written for it until then was flushed by two of three managers. Tells what time and memory each further part
-/// takes: neither may grow faster than the tasks.
+/// Fills a cluster with tasks through the API. A task counts once its node has reported it running and two of three
+/// managers have flushed all its writes. Reports time and memory for each stage: neither may grow faster than the
+/// number of tasks.
 /// </summary>
 /// <remarks>
-/// <c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name another size. Out of time or memory it ends by itself,
-/// with the figures of what was reached. <see cref="Fleet.Baseline"/> runs second, and only for the first parts.
+/// <c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> override the size. If time or memory runs out, the run
+/// stops and reports the results so far. <see cref="Fleet.Baseline"/> runs second, and only for the first stages.
 /// </remarks>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class FleetGrowthBenchmark
 {
     private const int TasksOfEach = 1000;
 
-    /// <summary>Created and not run yet: clients wait while there are more.</summary>
-    private const int MostWaiting = 50_000;
+    /// <summary>Limit on tasks that are created but not yet running. Clients wait above it.</summary>
+    private const int MaxPending = 50_000;
 
     /// <summary>Up to 300,000 tasks at full size.</summary>
     private const int BaselineParts = 2;
 
-    private const double LeastFreeMegabytes = 1500;
+    private const double MinFreeMegabytes = 1500;
 
     private static readonly ImmutableArray<double> Parts = [0.1, 0.3, 0.5, 0.75, 1];
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan Stall = TimeSpan.FromSeconds(40);
 
     [Test]
@@ -38,7 +38,7 @@ internal sealed class FleetGrowthBenchmark
             await RunAsync(program, BaselineParts, new FleetFigures("fleet.baseline", ours));
     }
 
-    /// <param name="parts">after which the run ends; until then its load is that of a whole run</param>
+    /// <param name="parts">stages after which the run ends; until then the load is that of a full run</param>
     private static async Task RunAsync(string? program, int parts, FleetFigures figures)
     {
         var (tasks, nodes) = (Fleet.Setting("SWARMNET_FLEET_TASKS", 1_000_000), Fleet.Setting("SWARMNET_FLEET_NODES", 6100));
@@ -55,8 +55,8 @@ internal sealed class FleetGrowthBenchmark
             Assert.That(await fleet.RunningAsync(), Is.EqualTo(tasks), "running tasks, as the managers count them");
     }
 
-    /// <param name="readings">gets one for each part, and one for the end</param>
-    /// <returns>what ended it before all tasks ran; null for nothing</returns>
+    /// <param name="readings">receives one reading per stage, and one at the end</param>
+    /// <returns>the reason for stopping early, or null</returns>
     private static async Task<string?> FillAsync(
         Fleet fleet, int tasks, int parts, List<FleetReading> readings, CancellationToken ct)
     {
@@ -64,8 +64,8 @@ internal sealed class FleetGrowthBenchmark
         var (running, moved) = (0L, start);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var creating = CreateAsync(fleet, tasks, stop.Token);
-        using var look = new PeriodicTimer(Look);
-        while (await look.WaitForNextTickAsync(CancellationToken.None))
+        using var poll = new PeriodicTimer(PollInterval);
+        while (await poll.WaitForNextTickAsync(CancellationToken.None))
         {
             var confirmed = fleet.Nodes.Confirmed;
             if (confirmed > running)
@@ -75,7 +75,7 @@ internal sealed class FleetGrowthBenchmark
                 : creating.IsFaulted ? $"no more services could be created: {creating.Exception.InnerException!.Message}"
                 : fleet.Nodes.Ended.IsCompleted ? "a node has lost its session: the managers could not keep up"
                 : Stopwatch.GetElapsedTime(moved) > Stall ? $"for {Stall.TotalSeconds} s no other task began to run"
-                : FleetReading.FreeMegabytes() < LeastFreeMegabytes ? $"less than {LeastFreeMegabytes} MB of memory are free"
+                : FleetReading.FreeMegabytes() < MinFreeMegabytes ? $"less than {MinFreeMegabytes} MB of memory are free"
                 : null;
             if (ended is null && running < Parts[readings.Count - 1] * tasks)
                 continue;
@@ -92,10 +92,10 @@ internal sealed class FleetGrowthBenchmark
 
     private static async Task CreateAsync(Fleet fleet, int tasks, CancellationToken ct)
     {
-        using var pause = new PeriodicTimer(Look);
+        using var pause = new PeriodicTimer(PollInterval);
         for (var created = 0; created < tasks; created += TasksOfEach)
         {
-            while (created - fleet.Nodes.Confirmed >= MostWaiting)
+            while (created - fleet.Nodes.Confirmed >= MaxPending)
                 await pause.WaitForNextTickAsync(ct);
             ct.ThrowIfCancellationRequested();
             await fleet.Leader.Api.CreateAsync(

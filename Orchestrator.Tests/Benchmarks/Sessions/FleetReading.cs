@@ -4,11 +4,11 @@ using Orchestrator.Tests.Benchmarks.DaemonHost;
 
 namespace Orchestrator.Tests.Benchmarks.Sessions;
 
-/// <summary>What it took to come so far.</summary>
-/// <param name="Tasks">that run</param>
-/// <param name="Managers">memory of each in MB, the leader first</param>
-/// <param name="Nodes">memory of this process, which has all nodes in it, in MB</param>
-/// <param name="LeaderSeconds">that the leader has had of a processor</param>
+/// <summary>Time and memory used up to one point of a run.</summary>
+/// <param name="Tasks">running tasks</param>
+/// <param name="Managers">memory of each manager in MB, the leader first</param>
+/// <param name="Nodes">memory of this process, which hosts all nodes, in MB</param>
+/// <param name="LeaderSeconds">the leader's CPU time</param>
 internal sealed record FleetReading(
     long Tasks, double Seconds, ImmutableArray<double> Managers, double Nodes, double LeaderSeconds)
 {
@@ -17,7 +17,7 @@ internal sealed record FleetReading(
         fleet.Nodes.Confirmed, Stopwatch.GetElapsedTime(start).TotalSeconds, fleet.Megabytes(),
         DaemonBenchmark.Megabytes(Environment.ProcessId), fleet.LeaderTime().TotalSeconds);
 
-    /// <summary>That programs may still take on this machine.</summary>
+    /// <summary>The memory available on this machine.</summary>
     public static double FreeMegabytes()
     {
         var line = File.ReadLines("/proc/meminfo").Single(line => line.StartsWith("MemAvailable:"));

@@ -4,8 +4,8 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Tests.Benchmarks.Sessions;
 
 /// <summary>
-/// A cluster with the settings of a new one: what its leader does while little happens, how many changed statuses it writes,
-/// and whether any node loses its session while a large service is replaced.
+/// Measures a cluster with default settings: the leader's CPU use under light load, its rate of status updates, and
+/// whether any node loses its session during the update of a large service.
 /// </summary>
 /// <remarks>
 /// <c>SWARMNET_FLEET_TASKS</c> and <c>SWARMNET_FLEET_NODES</c> name a smaller size. <see cref="Fleet.Baseline"/> runs second.
@@ -15,11 +15,11 @@ internal sealed class FleetSteadyBenchmark
 {
     private const int TasksOfEach = 1000;
 
-    /// <summary>As if each of 50,000 tasks had something to say every 5 min.</summary>
-    private const int QuietNewsPerSecond = 170;
+    /// <summary>Equals one status update per task every 5 min, at 50,000 tasks.</summary>
+    private const int QuietUpdatesPerSecond = 170;
 
-    /// <summary>More than are written: reports gather at the nodes.</summary>
-    private const int MostNewsPerSecond = 20_000;
+    /// <summary>More than the managers can write, so reports accumulate on the nodes.</summary>
+    private const int MaxUpdatesPerSecond = 20_000;
 
     private static readonly TimeSpan Settle = BenchmarkSize.Seconds(5);
     private static readonly TimeSpan Turn = BenchmarkSize.Seconds(20);
@@ -27,7 +27,7 @@ internal sealed class FleetSteadyBenchmark
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(8);
 
     [Test]
-    public async Task Steady_load_news_and_an_update()
+    public async Task Steady_load_status_updates_and_a_rolling_update()
     {
         var ours = new FleetFigures("fleet");
         await RunAsync(program: null, ours);
@@ -49,15 +49,15 @@ internal sealed class FleetSteadyBenchmark
         var updated = await FillAsync(fleet, tasks, ct);
         Fleet.Say($"{tasks} tasks run");
 
-        await TellAsync(fleet, QuietNewsPerSecond, Settle, ct);
+        await SendUpdatesAsync(fleet, QuietUpdatesPerSecond, Settle, ct);
         var (before, samples) = (fleet.LeaderTime(), fleet.Nodes.Agents.Sum(agent => agent.Samples));
-        var (seconds, _) = await TellAsync(fleet, QuietNewsPerSecond, Turn, ct);
+        var (seconds, _) = await SendUpdatesAsync(fleet, QuietUpdatesPerSecond, Turn, ct);
         var share = (fleet.LeaderTime() - before).TotalSeconds / seconds;
         figures.Report("steady_leader_percent", 100 * share, "%");
         Fleet.Say($"{(fleet.Nodes.Agents.Sum(agent => agent.Samples) - samples) / seconds:F0} task samples per second");
 
-        await TellAsync(fleet, MostNewsPerSecond, Settle, ct);
-        var news = await TellAsync(fleet, MostNewsPerSecond, Turn, ct);
+        await SendUpdatesAsync(fleet, MaxUpdatesPerSecond, Settle, ct);
+        var news = await SendUpdatesAsync(fleet, MaxUpdatesPerSecond, Turn, ct);
         figures.Report("status_updates_per_s", news.Confirmed / news.Seconds, "1/s");
 
         var start = Stopwatch.GetTimestamp();
@@ -70,7 +70,7 @@ internal sealed class FleetSteadyBenchmark
     }
 
     /// <summary>Returns when all tasks run.</summary>
-    /// <returns>a service with the fifth part of them</returns>
+    /// <returns>the ID of a service with a fifth of the tasks</returns>
     private static async Task<string> FillAsync(Fleet fleet, int tasks, CancellationToken ct)
     {
         var large = Fleet.Service("large", tasks / 5);
@@ -82,17 +82,17 @@ internal sealed class FleetSteadyBenchmark
         return id;
     }
 
-    /// <summary>All nodes in turn have news of their tasks.</summary>
+    /// <summary>Sends task status updates from all nodes, round-robin.</summary>
     /// <returns>statuses that were confirmed, and the time</returns>
-    private static async Task<(double Seconds, long Confirmed)> TellAsync(
+    private static async Task<(double Seconds, long Confirmed)> SendUpdatesAsync(
         Fleet fleet, int perSecond, TimeSpan time, CancellationToken ct)
     {
-        var (start, before, told) = (Stopwatch.GetTimestamp(), fleet.Nodes.Confirmed, 0L);
+        var (start, before, sent) = (Stopwatch.GetTimestamp(), fleet.Nodes.Confirmed, 0L);
         using var tick = new PeriodicTimer(Tick);
         while (Stopwatch.GetElapsedTime(start) is var elapsed && elapsed < time)
         {
-            for (; told < elapsed.TotalSeconds * perSecond; told++)
-                fleet.Nodes.Agents[(int)(told % fleet.Nodes.Agents.Count)].TellNews($"news {told}");
+            for (; sent < elapsed.TotalSeconds * perSecond; sent++)
+                fleet.Nodes.Agents[(int)(sent % fleet.Nodes.Agents.Count)].ReportNewStatus($"news {sent}");
             await tick.WaitForNextTickAsync(ct);
         }
         return (Stopwatch.GetElapsedTime(start).TotalSeconds, fleet.Nodes.Confirmed - before);

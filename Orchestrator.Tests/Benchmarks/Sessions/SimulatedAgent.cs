@@ -4,16 +4,16 @@ using Orchestrator.Tests.Support.Sessions;
 namespace Orchestrator.Tests.Benchmarks.Sessions;
 
 /// <summary>
-/// An agent without a runtime, over a connection with TLS of its own: it says of each task at once that it is what the
-/// managers want. As a real one it sends heartbeats and usage, and has one report under way while the next one gathers; states that a
-/// task only passes through are not told.
+/// An agent without a runtime, on its own TLS connection. It immediately reports each task in its desired state and
+/// skips intermediate states. Like a real agent, it sends heartbeats and usage, and keeps one status report in flight
+/// while the next accumulates.
 /// </summary>
 internal sealed class SimulatedAgent : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stop = new();
-    private readonly Channel<AgentMessage> _said = Channel.CreateUnbounded<AgentMessage>();
+    private readonly Channel<AgentMessage> _outgoing = Channel.CreateUnbounded<AgentMessage>();
     private readonly ScriptedAgent _session;
-    private readonly Action<NetworkSet>? _told;
+    private readonly Action<NetworkSet>? _onNetworkSet;
     private readonly Task _loops;
 
     private readonly Lock _gate = new();
@@ -24,51 +24,51 @@ internal sealed class SimulatedAgent : IAsyncDisposable
     private long _usageTicks;
     private long _samples;
     private ulong _sent;
-    private int _underWay;
+    private int _inFlight;
     private int _next;
     private long _confirmed;
 
-    private SimulatedAgent(ScriptedAgent session, Action<NetworkSet>? told, string hostname)
+    private SimulatedAgent(ScriptedAgent session, Action<NetworkSet>? onNetworkSet, string hostname)
     {
-        (_session, _told) = (session, told);
+        (_session, _onNetworkSet) = (session, onNetworkSet);
         (_random, _usageTicks) = (new Random((int)StableHash.Of(hostname)), session.Settings.UsagePeriod.Ticks);
         Ended = ListenAsync(_stop.Token);
-        _loops = Task.WhenAll(Ended, SpeakAsync(_stop.Token), BeatAsync(_stop.Token), SampleAsync(_stop.Token));
+        _loops = Task.WhenAll(Ended, SendLoopAsync(_stop.Token), HeartbeatAsync(_stop.Token), SampleAsync(_stop.Token));
     }
 
-    /// <summary>Unlike a real one it opens no other session when the manager has ended this one.</summary>
+    /// <summary>Completes when the manager ends the session. Unlike a real agent, it does not reconnect.</summary>
     public Task Ended { get; }
 
     /// <summary>Statuses that the managers have on disk.</summary>
     public long Confirmed => Interlocked.Read(ref _confirmed);
 
-    /// <summary>Task samples that it has reported. An older leader asks for none.</summary>
+    /// <summary>The number of reported task samples. An older leader requests none.</summary>
     public long Samples => Interlocked.Read(ref _samples);
 
     /// <summary>Completes when the manager has sent the first set of tasks: the node is ready.</summary>
-    /// <param name="told">takes what it is told of networks, and that is in force at once</param>
+    /// <param name="onNetworkSet">receives each network set; the agent acknowledges the set immediately</param>
     public static async Task<SimulatedAgent> ConnectAsync(
-        HttpClient client, NodeDescription description, Action<NetworkSet>? told, CancellationToken ct)
+        HttpClient client, NodeDescription description, Action<NetworkSet>? onNetworkSet, CancellationToken ct)
     {
         var session = await ScriptedAgent.OpenAsync(client, ct);
         await session.SayAsync(new AgentHello { Description = description }, ct);
         while (await session.ReceiveAnyAsync(ct) is NetworkSet)
         {
-            // The receipt of the next one counts for it too.
+            // The receipt for the next network set also acknowledges this one.
         }
-        return new SimulatedAgent(session, told, description.Hostname);
+        return new SimulatedAgent(session, onNetworkSet, description.Hostname);
     }
 
-    /// <summary>Has something new to say of one of its running tasks, of each in turn.</summary>
-    /// <param name="message">another one than the last time</param>
-    public void TellNews(string message)
+    /// <summary>Reports a new status for one running task, round-robin.</summary>
+    /// <param name="message">must differ from the previous message</param>
+    public void ReportNewStatus(string message)
     {
         lock (_gate)
         {
             if (_running.Count == 0)
                 return;
             _next = (_next + 1) % _running.Count;
-            Say(_running[_next], TaskState.Running, message);
+            QueueStatus(_running[_next], TaskState.Running, message);
             Report();
         }
     }
@@ -91,8 +91,8 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                     Follow(set);
                     break;
                 case NetworkSet set:
-                    _told?.Invoke(set);
-                    _said.Writer.TryWrite(new NetworkReceipt { Number = set.ResultsIn });
+                    _onNetworkSet?.Invoke(set);
+                    _outgoing.Writer.TryWrite(new NetworkReceipt { Number = set.ResultsIn });
                     break;
                 case SessionSettings settings:
                     Interlocked.Exchange(ref _usageTicks, settings.UsagePeriod.Ticks);
@@ -115,7 +115,7 @@ internal sealed class SimulatedAgent : IAsyncDisposable
                 else if (task.Desired > TaskState.Ready)
                     _running.Add(task.TaskId);
                 _services[task.TaskId] = task.ServiceId;
-                Say(task.TaskId, task.Desired switch
+                QueueStatus(task.TaskId, task.Desired switch
                 {
                     <= TaskState.Ready => TaskState.Ready,
                     <= TaskState.Complete => TaskState.Running,
@@ -137,13 +137,13 @@ internal sealed class SimulatedAgent : IAsyncDisposable
         {
             if (number < _sent)
                 return;
-            Interlocked.Add(ref _confirmed, _underWay);
-            _underWay = 0;
+            Interlocked.Add(ref _confirmed, _inFlight);
+            _inFlight = 0;
             Report();
         }
     }
 
-    private void Say(TaskId task, TaskState state, string message) => _waiting[task] = new TaskStatusUpdate
+    private void QueueStatus(TaskId task, TaskState state, string message) => _waiting[task] = new TaskStatusUpdate
     {
         TaskId = task,
         Status = new Core.Model.TaskStatus
@@ -157,16 +157,16 @@ internal sealed class SimulatedAgent : IAsyncDisposable
 
     private void Report()
     {
-        if (_underWay > 0 || _waiting.Count == 0)
+        if (_inFlight > 0 || _waiting.Count == 0)
             return;
-        _underWay = _waiting.Count;
-        _said.Writer.TryWrite(new AgentStatusReport { Number = ++_sent, Updates = [.. _waiting.Values] });
+        _inFlight = _waiting.Count;
+        _outgoing.Writer.TryWrite(new AgentStatusReport { Number = ++_sent, Updates = [.. _waiting.Values] });
         _waiting.Clear();
     }
 
-    private async Task SpeakAsync(CancellationToken ct)
+    private async Task SendLoopAsync(CancellationToken ct)
     {
-        await foreach (var message in _said.Reader.ReadAllAsync(ct))
+        await foreach (var message in _outgoing.Reader.ReadAllAsync(ct))
             await _session.SayAsync(message, ct);
     }
 
@@ -176,7 +176,7 @@ internal sealed class SimulatedAgent : IAsyncDisposable
         {
             using var timer = new PeriodicTimer(period == before ? period : period * (0.01 + _random.NextDouble()));
             await timer.WaitForNextTickAsync(ct);
-            _said.Writer.TryWrite(Usage(period));
+            _outgoing.Writer.TryWrite(Usage(period));
         }
     }
 
@@ -206,10 +206,10 @@ internal sealed class SimulatedAgent : IAsyncDisposable
             tasks * 1e6 * _random.NextDouble());
     }
 
-    private async Task BeatAsync(CancellationToken ct)
+    private async Task HeartbeatAsync(CancellationToken ct)
     {
         using var beat = new PeriodicTimer(_session.Settings.HeartbeatPeriod);
         while (await beat.WaitForNextTickAsync(ct))
-            _said.Writer.TryWrite(new AgentHeartbeat());
+            _outgoing.Writer.TryWrite(new AgentHeartbeat());
     }
 }

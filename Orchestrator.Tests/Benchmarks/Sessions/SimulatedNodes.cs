@@ -5,7 +5,7 @@ using Orchestrator.Tests.Benchmarks.Raft;
 
 namespace Orchestrator.Tests.Benchmarks.Sessions;
 
-/// <summary>Nodes with a certificate and a session each at the manager that leads.</summary>
+/// <summary>Simulated nodes, each with a certificate and a session with the leader.</summary>
 internal sealed class SimulatedNodes : IAsyncDisposable
 {
     public const int RowsAtOnce = 500;
@@ -22,13 +22,13 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     /// <summary>Statuses of tasks that the managers have on disk.</summary>
     public long Confirmed => _agents.Sum(agent => agent.Confirmed);
 
-    /// <summary>At the manager that leads in this process. Completes when all are ready.</summary>
-    /// <param name="told">takes what each node is told of networks; null: they know none</param>
+    /// <summary>Connects the nodes to the in-process leader. Completes when all are ready.</summary>
+    /// <param name="told">receives each node's network sets; null for nodes without networking</param>
     public static async Task<SimulatedNodes> StartAsync(
         RaftGroupHost group, int count, CancellationToken ct, Action<NetworkSet>? told = null) =>
         await ConnectAsync(await JoinAsync(group, count, told is not null), group.Address, ct, told);
 
-    /// <summary>Each gets its row and its certificate; it counts as down until it has a session.</summary>
+    /// <summary>Creates each node's record and certificate. A node is down until it has a session.</summary>
     public static async Task<ImmutableArray<SimulatedNode>> JoinAsync(RaftGroupHost group, int count, bool knowsNetworks)
     {
         var joined = Rows(count, knowsNetworks);
@@ -50,15 +50,15 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     }
 
     /// <summary>Completes when all are ready.</summary>
-    /// <param name="address">of the manager that leads, <c>ip:port</c></param>
-    /// <param name="told">takes what each node is told of networks; null: they know none</param>
+    /// <param name="address">the leader's <c>ip:port</c></param>
+    /// <param name="told">receives each node's network sets; null for nodes without networking</param>
     public static async Task<SimulatedNodes> ConnectAsync(
         ImmutableArray<SimulatedNode> joined, string address, CancellationToken ct, Action<NetworkSet>? told = null)
     {
         var nodes = new SimulatedNodes();
         try
         {
-            // As agents do that have heard of the cluster's settings before.
+            // The ping interval of an agent that has already received the cluster's settings.
             var ping = SilenceLimits.HeartbeatOf(Defaults.NewHeartbeatPeriod, joined.Length) / 2;
             await Parallel.ForEachAsync(joined, new ParallelOptions { MaxDegreeOfParallelism = AtOnce }, async (node, _) =>
             {
@@ -100,5 +100,5 @@ internal sealed class SimulatedNodes : IAsyncDisposable
     }
 }
 
-/// <summary>One that may open sessions.</summary>
+/// <summary>A joined node that can open sessions.</summary>
 internal sealed record SimulatedNode(NodeDescription Description, NodeIdentity Identity);

@@ -5,7 +5,7 @@ using Orchestrator.Tests.Integration.WebUi;
 
 namespace Orchestrator.Tests.Benchmarks.WebUi;
 
-/// <summary>How soon the page of a large cluster is there, and how soon it shows a change.</summary>
+/// <summary>Measures how fast the web UI loads for a large cluster, and how fast it shows a change.</summary>
 [Explicit, Category("Benchmark"), NonParallelizable]
 internal sealed class PageBenchmark
 {

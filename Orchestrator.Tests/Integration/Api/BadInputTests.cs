@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Integration.Api;
 
-/// <summary>What users get wrong, against a real daemon: status or exit code, a message that helps, nothing half-done.</summary>
+/// <summary>Invalid input to a real daemon gives the right code, a helpful message and no partial change.</summary>
 internal sealed class BadInputTests
 {
     private const string Good = """{"Name":"good","TaskTemplate":{"ContainerSpec":{"Image":"sleep","Args":["6000"]}}}""";
@@ -54,7 +54,7 @@ internal sealed class BadInputTests
     [TestCase("""{"Name":"a","TaskTemplate":{"ContainerSpec":{"Image":"sleep"}},"EndpointSpec":{"Ports":[{"TargetPort":70000}]}}""",
         400, "65535")]
     [TestCase("""{"Name":"good","TaskTemplate":{"ContainerSpec":{"Image":"sleep"}}}""", 409, "good already exists")]
-    public async Task A_service_that_cannot_be_is_refused_and_not_there(string body, int status, string expected)
+    public async Task An_invalid_service_is_rejected_and_not_created(string body, int status, string expected)
     {
         var answer = await _daemon.Api.SendAsync(HttpMethod.Post, "/services/create", body);
         await RefusedAsync(answer, status, expected);
@@ -74,7 +74,7 @@ internal sealed class BadInputTests
     [TestCase("GET", "/v1.10/info", 400, "too old")]
     [TestCase("GET", "/v9.99/info", 400, "too new")]
     [TestCase("GET", "/nonsense", 404, "page not found")]
-    public async Task A_request_that_makes_no_sense_is_refused(string method, string url, int status, string expected)
+    public async Task An_invalid_request_is_rejected(string method, string url, int status, string expected)
     {
         var body = url.Contains("/update") ? Good.Replace("6000", "7000") : method == "POST" ? "{}" : null;
         await RefusedAsync(await _daemon.Api.SendAsync(new HttpMethod(method), url, body), status, expected);
@@ -101,7 +101,7 @@ internal sealed class BadInputTests
     [TestCase(3, "no service \"nope\"", "service", "update", "--replicas", "5", "nope")]
     [TestCase(3, "no node \"nope\"", "node", "inspect", "nope")]
     [TestCase(4, "already part of a swarm", "init")]
-    public async Task The_command_line_says_what_is_wrong_and_by_its_exit_code(int code, string expected, params string[] words)
+    public async Task The_CLI_reports_the_error_and_its_exit_code(int code, string expected, params string[] words)
     {
         var result = await _daemon.SwarmnetAsync(words);
         Assert.That(result.ExitCode, Is.EqualTo(code), result.All);
@@ -123,7 +123,7 @@ internal sealed class BadInputTests
         "rejected", "mount");
 
     [Test]
-    public Task A_missing_working_directory_is_told_by_its_name() => FailingTaskAsync(
+    public Task A_missing_working_directory_is_named_in_the_error() => FailingTaskAsync(
         ServiceSpecs.Script("bad", "true"), spec => spec["Dir"] = "/no/such/dir", "rejected", "/no/such/dir");
 
     [Test]

@@ -4,12 +4,12 @@ using Orchestrator.Tests.Integration.Raft;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>What surroundings a fault needs.</summary>
-/// <param name="Hosts">each manager has a network of its own</param>
-/// <param name="SmallDisk">the last manager's directory is on one</param>
+/// <summary>The environment that a fault needs.</summary>
+/// <param name="Hosts">each manager has its own network</param>
+/// <param name="SmallDisk">the last manager's data directory is on a small disk</param>
 internal readonly record struct Surroundings(bool Hosts = false, bool SmallDisk = false);
 
-/// <summary>Three managers, each the real program.</summary>
+/// <summary>Three managers, each a real daemon process.</summary>
 internal sealed partial class ChaosGroup : IAsyncDisposable
 {
     private const int Size = 3;
@@ -19,7 +19,7 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
 
     private ChaosGroup(int snapshotEntries) => SnapshotEntries = snapshotEntries;
 
-    /// <summary>After so many changes a manager takes a snapshot.</summary>
+    /// <summary>Log entries between snapshots.</summary>
     public int SnapshotEntries { get; }
 
     public IReadOnlyList<DaemonProcess> Managers => _managers;
@@ -32,10 +32,10 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
     /// <summary>Null without <see cref="Surroundings.SmallDisk"/>.</summary>
     public SmallDisk? Disk { get; private set; }
 
-    /// <summary>How often a manager began to lead, by all logs.</summary>
+    /// <summary>The number of elections won, counted from all managers' logs.</summary>
     public int Leaderships => _managers.Sum(manager => LeadsNow().Count(manager.ReadLog()));
 
-    /// <summary>Ignores the test where the surroundings cannot be had.</summary>
+    /// <summary>Skips the test if the environment is unavailable.</summary>
     public static async Task<ChaosGroup> StartAsync(Surroundings surroundings, int snapshotEntries)
     {
         var group = new ChaosGroup(snapshotEntries);
@@ -56,19 +56,19 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
         }
     }
 
-    /// <summary>The manager that it and another one say leads.</summary>
-    /// <param name="but">not this one, and it is not asked</param>
+    /// <summary>The manager that reports itself as leader, confirmed by another manager.</summary>
+    /// <param name="but">a manager to exclude; it is not queried</param>
     public async Task<DaemonProcess> LeaderAsync(DaemonProcess? but = null)
     {
-        var asked = _managers.Where(manager => manager != but).ToArray();
+        var queried = _managers.Where(manager => manager != but).ToArray();
         var name = await Eventually.Get(
             but is null ? "a leader" : "another leader",
-            async () => AgreedBy(await Task.WhenAll(asked.Select(LeaderForAsync))),
+            async () => AgreedBy(await Task.WhenAll(queried.Select(LeaderForAsync))),
             leader => leader is not null && (but is null || leader != NameOf(but)));
         return _managers.Single(manager => NameOf(manager) == name);
     }
 
-    /// <summary>Every manager has every other one, and every node is ready.</summary>
+    /// <summary>Waits until all managers reach each other and every node is ready.</summary>
     public async Task HealedAsync()
     {
         foreach (var manager in _managers)
@@ -79,21 +79,21 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
 
     public Task StartAgainAsync() => Task.WhenAll(_managers.Select(manager => manager.StartAgainAsync()));
 
-    /// <summary>All at once and without a word, so that nothing comes to the logs any more.</summary>
+    /// <summary>Kills all managers at once, so nothing more is appended to their logs.</summary>
     public Task Kill9Async() => Task.WhenAll(_managers.Select(manager => manager.Kill9Async()));
 
-    /// <summary>What each has on its disk. None of them runs.</summary>
+    /// <summary>Reads each manager's state from disk. All managers must be stopped.</summary>
     public ImmutableArray<RecoveredMember> Recover() =>
     [
         .. _managers.Select((manager, at) =>
             RecoveredMember.Open(LogOf(manager), _nodes[at])),
     ];
 
-    /// <summary>Each has a snapshot on its disk.</summary>
+    /// <summary>Waits until each manager has a snapshot on disk.</summary>
     public Task HasSnapshotsAsync() => Eventually.True("a snapshot of every manager", () =>
         _managers.All(manager => DataFiles.Indexes(LogOf(manager), DataFiles.SnapshotSuffix) is not []));
 
-    /// <summary>The end of each log, for whoever has to find out why.</summary>
+    /// <summary>The tail of each manager's log, for diagnosis.</summary>
     public string LastWords() => string.Concat(_managers.Select(manager =>
         $"--- {NameOf(manager)}\n{string.Join('\n', manager.ReadLog().Split('\n').TakeLast(25))}\n"));
 
@@ -135,11 +135,11 @@ internal sealed partial class ChaosGroup : IAsyncDisposable
 
     private string NameOf(DaemonProcess manager) => $"m{_managers.IndexOf(manager) + 1}";
 
-    /// <summary>Itself and one more at least: it is not the belief of one alone, old or new.</summary>
-    private static string? AgreedBy(IReadOnlyCollection<KeyValuePair<string, string?>> said) => said
-        .Where(saying => saying.Key == saying.Value)
-        .Select(saying => saying.Key)
-        .FirstOrDefault(leader => said.Count(saying => saying.Value == leader) > Size / 2);
+    /// <summary>Returns the leader named by itself and at least one other manager, or null.</summary>
+    private static string? AgreedBy(IReadOnlyCollection<KeyValuePair<string, string?>> reports) => reports
+        .Where(report => report.Key == report.Value)
+        .Select(report => report.Key)
+        .FirstOrDefault(leader => reports.Count(report => report.Value == leader) > Size / 2);
 
     private async Task<KeyValuePair<string, string?>> LeaderForAsync(DaemonProcess manager)
     {

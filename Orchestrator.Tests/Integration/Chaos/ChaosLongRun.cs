@@ -1,12 +1,10 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>
-/// The faults for as long as one likes: <c>scripts/chaos.sh</c>, which says what the environment variables are.
-/// </summary>
+/// <summary>Injects faults for a given time. <c>scripts/chaos.sh</c> documents the environment variables.</summary>
 [Explicit("needs scripts/chaos.sh"), Category("Long"), NonParallelizable]
 internal sealed class ChaosLongRun
 {
-    /// <summary>The others strike for so much less time than the first.</summary>
+    /// <summary>The duration of each further fault, as a fraction of the first one's.</summary>
     private const double Share = 0.2;
 
     [Test]
@@ -25,9 +23,9 @@ internal sealed class ChaosLongRun
             {
                 Seed = seed, Clients = 6, GoesOn = (rounds, elapsed) => rounds == 0 || elapsed < time,
             };
-            var told = await ChaosStory.TellAsync(plan, group);
-            ChaosScript.Say($"{fault}: {told}");
-            result += told;
+            var faultResult = await ChaosStory.TellAsync(plan, group);
+            ChaosScript.Say($"{fault}: {faultResult}");
+            result += faultResult;
         }
         ChaosScript.Say($"{result}: no acknowledged write lost, none applied twice, snapshots byte-equal");
         Assert.That(result.Acknowledged, Is.GreaterThan(0), "the clients did write");

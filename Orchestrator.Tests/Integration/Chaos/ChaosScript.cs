@@ -3,20 +3,20 @@ using System.Security.Cryptography;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>What a long run is told by <c>scripts/chaos.sh</c>, and what it says to it.</summary>
+/// <summary>The settings that <c>scripts/chaos.sh</c> passes to a long run, and the output to that script.</summary>
 internal static class ChaosScript
 {
     public static TimeSpan Time =>
         TimeSpan.FromMinutes(double.Parse(Setting("MINUTES") ?? "10", CultureInfo.InvariantCulture));
 
-    /// <summary>Names in the order given; none: all there are.</summary>
+    /// <summary>Fault names in the given order; empty means all faults.</summary>
     public static ImmutableArray<string> Faults =>
         [.. (Setting("FAULTS") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries)];
 
-    /// <summary>Whose group it is; null: the product's, in all its surroundings.</summary>
+    /// <summary>The implementation to test; null for swarmnet in all its fault environments.</summary>
     public static string? Peer => Setting("PEER");
 
-    /// <summary>The one given, or any, and says it.</summary>
+    /// <summary>Prints and returns the configured seed, or a random one.</summary>
     public static int Seed()
     {
         var seed = Setting("SEED") is { } given

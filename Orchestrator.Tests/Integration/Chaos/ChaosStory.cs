@@ -2,18 +2,18 @@ using System.Diagnostics;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>How one fault is told.</summary>
+/// <summary>The parameters of a run with one fault.</summary>
 internal sealed record ChaosPlan(Fault Fault)
 {
     public int Seed { get; init; } = 1;
 
     public int Clients { get; init; } = 4;
 
-    /// <summary>Whether it strikes again, after so many rounds and so much time.</summary>
+    /// <summary>Whether to inject the fault again, given the rounds and the time so far.</summary>
     public required Func<int, TimeSpan, bool> GoesOn { get; init; }
 }
 
-/// <summary>Figures of one or several stories in which all was as it has to be.</summary>
+/// <summary>Statistics of one or more successful runs.</summary>
 internal readonly record struct ChaosResult
 {
     public int Rounds { get; init; }
@@ -26,7 +26,7 @@ internal readonly record struct ChaosResult
 
     public int LeaderChanges { get; init; }
 
-    /// <summary>Commands of which the log holds several copies, as far as it was still there.</summary>
+    /// <summary>Commands that appear more than once in the retained log.</summary>
     public int Repeated { get; init; }
 
     public static ChaosResult operator +(ChaosResult one, ChaosResult other) => new()
@@ -43,15 +43,15 @@ internal readonly record struct ChaosResult
         + $"{Refused} refused, {LeaderChanges} leader changes, {Repeated} commands twice in a log";
 }
 
-/// <summary>Three managers, clients that write, a fault again and again; then everything is looked at.</summary>
+/// <summary>Injects a fault repeatedly while clients write to three managers, then verifies the result.</summary>
 internal static class ChaosStory
 {
-    /// <param name="group">has what the fault needs; afterwards it does not run</param>
+    /// <param name="group">must have the environment that the fault needs; it is stopped afterwards</param>
     public static async Task<ChaosResult> TellAsync(ChaosPlan plan, ChaosGroup group)
     {
         try
         {
-            return await TellToTheEndAsync(plan, group);
+            return await RunAndVerifyAsync(plan, group);
         }
         catch
         {
@@ -60,7 +60,7 @@ internal static class ChaosStory
         }
     }
 
-    private static async Task<ChaosResult> TellToTheEndAsync(ChaosPlan plan, ChaosGroup group)
+    private static async Task<ChaosResult> RunAndVerifyAsync(ChaosPlan plan, ChaosGroup group)
     {
         var history = new History(plan.Fault.Name);
         foreach (var turns in history.Turns)
@@ -102,7 +102,7 @@ internal static class ChaosStory
         catch (AssertionException failed)
         {
             await TestContext.Out.WriteLineAsync(failed.Message);
-            await load.StopAsync(); // a client that had to give up says more
+            await load.StopAsync(); // a client's exception is more informative
             throw;
         }
     }

@@ -1,18 +1,18 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>
-/// Real processes under real faults while clients write: short, one fault a test, one group for as many as possible.
-/// <c>scripts/chaos.sh</c> goes on for longer with the same.
+/// Injects real faults into real processes while clients write, one fault per test. Tests reuse the group where
+/// possible. <c>scripts/chaos.sh</c> runs the same faults for longer.
 /// </summary>
 [Category("Lab"), NonParallelizable]
 internal sealed class ChaosTests
 {
-    /// <summary>So that a short test meets snapshots too.</summary>
+    /// <summary>Low enough that a short test takes snapshots.</summary>
     private const int SnapshotEntries = 100;
 
     private ChaosGroup? _group;
     private Surroundings _surroundings;
-    private bool _isWell;
+    private bool _isHealthy;
 
     [OneTimeTearDown]
     public async Task EndAsync()
@@ -36,17 +36,17 @@ internal sealed class ChaosTests
         Assert.That(result.Acknowledged, Is.GreaterThan(50), "the clients did write");
         await group.StartAgainAsync();
         await group.HealedAsync();
-        _isWell = true;
+        _isHealthy = true;
     }
 
-    /// <summary>What all faults but cuts can happen in is the same.</summary>
+    /// <summary>All faults except network partitions share one environment.</summary>
     private static Surroundings SurroundingsOf(Fault fault) =>
         fault.Surroundings.Hosts ? fault.Surroundings : new Surroundings(SmallDisk: Environment.IsPrivilegedProcess);
 
-    /// <summary>The one of the test before, if that ended well and it fits.</summary>
+    /// <summary>Reuses the previous test's group if that test passed and the environment matches.</summary>
     private async Task<ChaosGroup> TakeGroupAsync(Surroundings surroundings)
     {
-        if (_group is null || !_isWell || _surroundings != surroundings)
+        if (_group is null || !_isHealthy || _surroundings != surroundings)
         {
             if (_group is not null)
                 await _group.DisposeAsync();
@@ -54,7 +54,7 @@ internal sealed class ChaosTests
             _group = await ChaosGroup.StartAsync(surroundings, SnapshotEntries);
             _surroundings = surroundings;
         }
-        _isWell = false;
+        _isHealthy = false;
         return _group;
     }
 }

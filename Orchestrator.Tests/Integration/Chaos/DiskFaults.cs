@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>Every flush of one manager fails: it does not know any more what is on its disk.</summary>
+/// <summary>Every flush of one manager fails, so the contents of its disk are unknown.</summary>
 internal sealed class FailingFlush : Fault
 {
     public override string Name => "disk-error";
@@ -16,7 +16,7 @@ internal sealed class FailingFlush : Fault
     }
 }
 
-/// <summary>The leader's disk answers, but far too late.</summary>
+/// <summary>The leader's flushes succeed, but far too slowly.</summary>
 internal sealed class SlowFlush : Fault
 {
     public override string Name => "disk-delay";
@@ -35,7 +35,7 @@ internal sealed class SlowFlush : Fault
     }
 }
 
-/// <summary>One manager has no room for another entry.</summary>
+/// <summary>One manager's disk has no space for another entry.</summary>
 internal sealed class FullDisk : Fault
 {
     public override string Name => "disk-full";

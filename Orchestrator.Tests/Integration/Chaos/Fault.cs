@@ -1,12 +1,12 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>What a fault strikes.</summary>
+/// <summary>The context in which a fault is injected.</summary>
 internal sealed record Scene(ChaosGroup Group, History History, Random Chance)
 {
     public DaemonProcess AnyManager() => Group.Managers[Chance.Next(Group.Managers.Count)];
 }
 
-/// <summary>Something that happens to a group of managers while clients write, again and again.</summary>
+/// <summary>A failure that is injected repeatedly into a group of managers while clients write.</summary>
 internal abstract class Fault
 {
     public static ImmutableArray<Fault> All { get; } =
@@ -15,25 +15,25 @@ internal abstract class Fault
         new DeafLeader(), new MuteLeader(), new DeafFollower(),
     ];
 
-    /// <summary>What it is called on a command line.</summary>
+    /// <summary>The fault's name on the command line.</summary>
     public abstract string Name { get; }
 
     public virtual Surroundings Surroundings => default;
 
-    /// <summary>How often it strikes in a short test.</summary>
+    /// <summary>The number of injections in a short test.</summary>
     public virtual int Rounds => 1;
 
-    /// <summary>One strike, and what has to become of the group then; it ends healed, or on the way to it.</summary>
+    /// <summary>Injects the fault once and checks the reaction. Leaves the group healed or recovering.</summary>
     public abstract Task StrikeAsync(Scene scene);
 
-    /// <summary>Ignores the test where it cannot be made.</summary>
+    /// <summary>Skips the test if the fault cannot be injected.</summary>
     public virtual void Require()
     {
     }
 
     public override string ToString() => Name;
 
-    /// <summary>A manager ends by itself, says why, and comes back when the reason is gone.</summary>
+    /// <summary>Checks that the manager exits, logs the reason, and rejoins once the cause is fixed.</summary>
     protected static async Task EndsAndComesBackAsync(Scene scene, DaemonProcess manager, string reason, Action mend)
     {
         Assert.That(await manager.ExitCodeAsync(), Is.EqualTo(1), "a failure, so that its supervisor starts it again");
@@ -61,7 +61,7 @@ internal sealed class KilledLeader : Fault
     }
 }
 
-/// <summary>It wakes up and believes that no time has passed.</summary>
+/// <summary>The leader is paused, then resumes with its stale state.</summary>
 internal sealed class FrozenLeader : Fault
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
@@ -76,21 +76,21 @@ internal sealed class FrozenLeader : Fault
         Programs.Kill(leader.Pid, "STOP");
         await scene.Group.LeaderAsync(but: leader);
         await scene.History.ProgressAsync(20, "the leader was frozen and there is another one");
-        // These wait in its socket: the first that it does is to answer them, as the leader that it was.
+        // These requests queue in the frozen leader's socket. It handles them first, still acting as leader.
         var name = $"f{scene.Chance.Next()}";
-        var asked = Enumerable.Range(0, History.Registers)
-            .Select(register => AskAsync(new LoadClient($"{name}-{register}", [leader.Api], scene.History, scene.Chance)
+        var queued = Enumerable.Range(0, History.Registers)
+            .Select(register => UseAsync(new LoadClient($"{name}-{register}", [leader.Api], scene.History, scene.Chance)
             {
                 Limit = Limit,
             }, register))
             .ToArray();
         await scene.History.ProgressAsync(20, "the leader is frozen");
         Programs.Kill(leader.Pid, "CONT");
-        await Task.WhenAll(asked);
+        await Task.WhenAll(queued);
         await scene.Group.HealedAsync();
     }
 
-    /// <summary>What it reads is held against what others had read and written before.</summary>
-    private static Task AskAsync(LoadClient client, int register) =>
+    /// <summary>The read is checked against earlier reads and writes of other clients.</summary>
+    private static Task UseAsync(LoadClient client, int register) =>
         Task.WhenAll(client.ReadAsync(register), client.TakeTurnAsync(register));
 }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>Everything that the clients of one story know.</summary>
-/// <param name="story">the names of all its services begin with it and a hyphen, and no others</param>
+/// <summary>The operations and outcomes that the clients of one run observed.</summary>
+/// <param name="story">with a hyphen, the name prefix of this run's services and of no others</param>
 internal sealed class History(string story)
 {
     public const int Registers = 3;
@@ -37,7 +37,7 @@ internal sealed class History(string story)
         }
     }
 
-    /// <summary>Completes when so many more writes are acknowledged.</summary>
+    /// <summary>Completes when the given number of additional writes is acknowledged.</summary>
     public async Task ProgressAsync(int acknowledged, string why)
     {
         var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -53,7 +53,7 @@ internal sealed class History(string story)
         }
     }
 
-    /// <param name="services">names of all there are</param>
+    /// <param name="services">the names of all existing services</param>
     public ImmutableArray<string> Problems(IEnumerable<string> services) =>
     [
         .. Services.Problems([.. services.Where(IsOfClients)]), .. Turns.SelectMany(turns => turns.Problems()),

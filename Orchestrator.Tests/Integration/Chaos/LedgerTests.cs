@@ -1,11 +1,11 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>The judges of the long runs notice what they are there for.</summary>
+/// <summary>The consistency checkers of the chaos tests detect the anomalies they are meant to.</summary>
 [Category("Smoke")]
 internal sealed class LedgerTests
 {
     [Test]
-    public void What_was_acknowledged_once_and_is_there_is_no_problem()
+    public void A_consistent_history_has_no_problems()
     {
         var turns = Turns();
         Take(turns, "a-1", 1, WriteOutcome.Acknowledged);
@@ -26,7 +26,7 @@ internal sealed class LedgerTests
     }
 
     [Test]
-    public void A_turn_that_two_were_told_they_had_is_noticed()
+    public void A_turn_acknowledged_to_two_clients_is_detected()
     {
         var turns = Turns();
         Take(turns, "a-1", 1, WriteOutcome.Acknowledged);
@@ -36,7 +36,7 @@ internal sealed class LedgerTests
     }
 
     [Test]
-    public void A_refused_turn_that_was_made_is_noticed()
+    public void A_refused_turn_that_was_applied_is_detected()
     {
         var turns = Turns();
         Take(turns, "a-1", 1, WriteOutcome.Refused);
@@ -55,7 +55,7 @@ internal sealed class LedgerTests
     }
 
     [Test]
-    public void A_read_of_the_past_is_noticed()
+    public void A_stale_read_is_detected()
     {
         var turns = Turns();
         Take(turns, "a-1", 1, WriteOutcome.Acknowledged);
@@ -81,7 +81,7 @@ internal sealed class LedgerTests
     [TestCase(WriteOutcome.Unknown, true, null)]
     [TestCase(WriteOutcome.Unknown, false, null)]
     [TestCase(WriteOutcome.Acknowledged, true, null)]
-    public void A_service_is_there_as_its_client_was_told(WriteOutcome outcome, bool exists, string? problem)
+    public void A_service_must_exist_according_to_its_write_outcome(WriteOutcome outcome, bool exists, string? problem)
     {
         var services = new ServiceLedger();
         services.Try("s");
@@ -90,7 +90,7 @@ internal sealed class LedgerTests
     }
 
     [Test]
-    public void A_service_that_is_back_or_there_twice_or_nobodys_is_noticed()
+    public void A_resurrected_duplicate_or_unknown_service_is_detected()
     {
         var services = new ServiceLedger();
         foreach (var name in (string[])["back", "twice", "made"])
@@ -112,11 +112,11 @@ internal sealed class LedgerTests
     [TestCase(500, "update out of sequence", WriteOutcome.Refused)]
     [TestCase(503, "the change was not applied because the leader changed. Try again", WriteOutcome.Refused)]
     [TestCase(500, "(it is not known whether the change was made: …)", WriteOutcome.Unknown)]
-    public void An_answer_means_what_it_says(int status, string body, WriteOutcome outcome) =>
+    public void A_response_maps_to_its_write_outcome(int status, string body, WriteOutcome outcome) =>
         Assert.That(WriteOutcomes.Of(new ApiAnswer(status, "application/json", body)), Is.EqualTo(outcome));
 
     [Test]
-    public void A_defect_is_no_refusal() => Assert.That(
+    public void An_internal_error_is_not_a_refusal() => Assert.That(
         () => WriteOutcomes.Of(new ApiAnswer(500, "application/json", "internal error (InvariantException)")),
         Throws.InvalidOperationException);
 

@@ -3,18 +3,18 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>
-/// One client: it writes through whichever manager chance names, and notes what it then knows. What it asks for does
-/// not depend on the answers' speed, only on <paramref name="chance"/> and on what it knows.
+/// A client that writes through random managers and records the outcomes. Its requests depend only on
+/// <paramref name="chance"/> and on earlier outcomes, not on response times.
 /// </summary>
-/// <param name="name">none of the others' of the story</param>
+/// <param name="name">unique among the clients of a run</param>
 internal sealed class LoadClient(string name, IReadOnlyList<ApiSocket> managers, History history, Random chance)
 {
-    private const int MostServices = 15;
+    private const int MaxServices = 15;
 
     private readonly Queue<string> _services = [];
     private int _writes;
 
-    /// <summary>After this a client does not wait any longer for an answer.</summary>
+    /// <summary>The request timeout.</summary>
     public TimeSpan Limit { get; init; } = TimeSpan.FromSeconds(3);
 
     private ApiSocket Any => managers[chance.Next(managers.Count)];
@@ -34,7 +34,7 @@ internal sealed class LoadClient(string name, IReadOnlyList<ApiSocket> managers,
         }
     }
 
-    /// <summary>Reads a shared value, and puts its mark on top of it.</summary>
+    /// <summary>Reads a register, then overwrites it with the next turn and a unique mark.</summary>
     public async Task TakeTurnAsync(int register)
     {
         if (await ReadAsync(register) is not { } read)
@@ -50,7 +50,7 @@ internal sealed class LoadClient(string name, IReadOnlyList<ApiSocket> managers,
         turns.Tell(mark, outcome);
     }
 
-    /// <summary>Null when nobody answers.</summary>
+    /// <summary>Returns null if the read fails.</summary>
     public async Task<JsonNode?> ReadAsync(int register)
     {
         var turns = history.Turns[register];
@@ -65,7 +65,7 @@ internal sealed class LoadClient(string name, IReadOnlyList<ApiSocket> managers,
 
     private Task StepAsync() => chance.Next(2) == 0
         ? TakeTurnAsync(chance.Next(History.Registers))
-        : _services.Count < MostServices ? CreateAsync() : RemoveAsync();
+        : _services.Count < MaxServices ? CreateAsync() : RemoveAsync();
 
     private async Task CreateAsync()
     {
@@ -83,7 +83,7 @@ internal sealed class LoadClient(string name, IReadOnlyList<ApiSocket> managers,
     private async Task RemoveAsync()
     {
         var service = _services.Dequeue();
-        // With a body, since a client library repeats a request without one by itself when its connection breaks.
+        // Send a body: the HTTP client automatically retries a request without one when its connection breaks.
         var (outcome, answer) = await WriteAsync(HttpMethod.Delete, $"/services/{service}", new JsonObject());
         history.Services.Removed(service, outcome);
         if (answer?.Status == 404)

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>A cut in one direction, made with nftables.</summary>
+/// <summary>A one-way network partition, created with nftables.</summary>
 internal abstract class OneWayCut : Fault
 {
     public override Surroundings Surroundings => new(Hosts: true);
@@ -11,7 +11,7 @@ internal abstract class OneWayCut : Fault
         Enumerable.Range(1, scene.Group.Managers.Count).Where(other => other != host);
 }
 
-/// <summary>The others hear its heartbeats, so they elect nobody: it has to notice by itself.</summary>
+/// <summary>The leader receives nothing. Its heartbeats prevent an election, so it must step down itself.</summary>
 internal sealed class DeafLeader : OneWayCut
 {
     public override string Name => "deaf-leader";
@@ -29,7 +29,7 @@ internal sealed class DeafLeader : OneWayCut
     }
 }
 
-/// <summary>It hears the others elect another one.</summary>
+/// <summary>The leader cannot send, but receives the messages of the election that replaces it.</summary>
 internal sealed class MuteLeader : OneWayCut
 {
     public override string Name => "mute-leader";
@@ -48,7 +48,7 @@ internal sealed class MuteLeader : OneWayCut
     }
 }
 
-/// <summary>One pair only: the follower wants an election, and everybody else hears a leader.</summary>
+/// <summary>One follower receives nothing from the leader and wants an election. The others are unaffected.</summary>
 internal sealed class DeafFollower : OneWayCut
 {
     public override string Name => "deaf-follower";

@@ -8,7 +8,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>What a manager that does not run has on its disk, read as it would read it itself.</summary>
+/// <summary>The on-disk state of a stopped manager, read with the manager's own recovery code.</summary>
 internal sealed class RecoveredMember
 {
     private readonly StoredSnapshot? _snapshot;
@@ -20,7 +20,7 @@ internal sealed class RecoveredMember
         _entries = entries;
     }
 
-    /// <summary>Of its newest snapshot; 0 when there is none.</summary>
+    /// <summary>The index of the newest snapshot; 0 if there is none.</summary>
     public ulong SnapshotIndex => _snapshot?.Position.Index ?? 0;
 
     public ulong LastIndex => _entries is [.., var last] ? last.Index : SnapshotIndex;
@@ -45,20 +45,20 @@ internal sealed class RecoveredMember
 
     /// <summary>The state with every entry through the index applied.</summary>
     /// <param name="index">between <see cref="SnapshotIndex"/> and <see cref="LastIndex"/></param>
-    public StateThere StateAt(ulong index)
+    public StateAtIndex StateAt(ulong index)
     {
         Assert.That(index, Is.InRange(SnapshotIndex, LastIndex), "the place that all states are compared at");
         return StateAt(index, _snapshot);
     }
 
-    /// <summary>The state at the index by the entries alone. All must be there still.</summary>
-    public StateThere Replayed(ulong index)
+    /// <summary>Replays the log up to the index without a snapshot. The log must be complete.</summary>
+    public StateAtIndex Replayed(ulong index)
     {
         Assert.That(_entries[0].Index, Is.EqualTo(1));
         return StateAt(index, null);
     }
 
-    private StateThere StateAt(ulong index, StoredSnapshot? snapshot)
+    private StateAtIndex StateAt(ulong index, StoredSnapshot? snapshot)
     {
         var store = new StateStore();
         var state = new ReplicatedState(store);
@@ -73,7 +73,7 @@ internal sealed class RecoveredMember
         }
         var bytes = new ArrayBufferWriter<byte>();
         state.CaptureSnapshot()(bytes);
-        return new StateThere(store.Current, [.. bytes.WrittenSpan], results);
+        return new StateAtIndex(store.Current, [.. bytes.WrittenSpan], results);
     }
 
     /// <summary>How many commands are in more than one of the entries on the disk.</summary>
@@ -83,11 +83,11 @@ internal sealed class RecoveredMember
         .CountBy(command => (command.Client, command.Sequence))
         .Count(command => command.Value > 1);
 
-    /// <param name="Bytes">sessions and store, as a snapshot of that index has them</param>
-    public sealed record StateThere(StateSnapshot Store, byte[] Bytes, CommandResults Results);
+    /// <param name="Bytes">sessions and store, serialized as a snapshot at that index</param>
+    public sealed record StateAtIndex(StateSnapshot Store, byte[] Bytes, CommandResults Results);
 }
 
-/// <summary>What became of each command, in all its copies.</summary>
+/// <summary>The result of each command, across all its copies in the log.</summary>
 internal sealed class CommandResults
 {
     private readonly Dictionary<(UInt128 Client, ulong Sequence), Applied> _first = [];

@@ -4,7 +4,7 @@ using Orchestrator.Raft;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>The comparison of what managers have on their disks notices what it is there for.</summary>
+/// <summary>The comparison of the managers' on-disk states detects divergence.</summary>
 internal sealed class RecoveredMemberTests
 {
     private TemporaryDirectory _directory = null!;
@@ -94,7 +94,7 @@ internal sealed class RecoveredMemberTests
         },
     }));
 
-    /// <summary>As a group of one, in one life of its node.</summary>
+    /// <summary>Opens a single-member group, proposes the transactions and stops it.</summary>
     private async Task ProposeAsync(string name, params Transaction[] transactions)
     {
         using var stop = new CancellationTokenSource();

@@ -1,8 +1,8 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>
-/// What clients know of services with names that are used once: each is made by one client and removed by the same.
-/// One that comes back after its removal was made twice.
+/// Tracks services with single-use names. The same client creates and removes each service, so one that reappears
+/// after its removal was created twice.
 /// </summary>
 internal sealed class ServiceLedger
 {
@@ -27,10 +27,10 @@ internal sealed class ServiceLedger
         _ => Fate.Refused,
     });
 
-    /// <summary>The name is taken, though only this one request was to use it.</summary>
+    /// <summary>Records a name conflict, although only one request used the name.</summary>
     public void CreatedTwice(string name) => Problem($"{name} existed when it was made");
 
-    /// <summary>Of one that exists.</summary>
+    /// <summary>Records the outcome of removing an existing service.</summary>
     public void Removed(string name, WriteOutcome outcome) => Set(name, outcome switch
     {
         WriteOutcome.Acknowledged => Fate.Removed,
@@ -38,14 +38,14 @@ internal sealed class ServiceLedger
         _ => Fate.Exists,
     });
 
-    /// <summary>It was not there when it was to be removed for the first time.</summary>
+    /// <summary>Records that the first removal did not find the service.</summary>
     public void RemovedTwice(string name)
     {
         Problem($"{name} was acknowledged, but was not there to be removed");
         Set(name, Fate.Removed);
     }
 
-    /// <param name="names">of all services there are, when nothing is under way any more</param>
+    /// <param name="names">the names of all existing services, once no request is in flight</param>
     public ImmutableArray<string> Problems(IReadOnlyCollection<string> names)
     {
         lock (_gate)

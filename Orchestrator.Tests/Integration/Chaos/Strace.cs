@@ -2,22 +2,22 @@ using System.Diagnostics;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>Changes what the kernel does for one process, until it is disposed or the process ends.</summary>
+/// <summary>Injects system call faults into one process, until disposal or until the process exits.</summary>
 internal sealed class Strace : IAsyncDisposable
 {
     private readonly Process _process;
 
     private Strace(Process process) => _process = process;
 
-    /// <summary>Ignores the test where nobody may look into other processes.</summary>
+    /// <summary>Skips the test if processes cannot be traced.</summary>
     public static void Require()
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/bin/strace"))
             Assert.Ignore("needs root and /usr/bin/strace");
     }
 
-    /// <summary>Completes when it is in force in all threads.</summary>
-    /// <param name="fault">what becomes of every flush, as strace writes it: <c>error=EIO</c></param>
+    /// <summary>Completes when strace is attached to all threads.</summary>
+    /// <param name="fault">the fault for every flush, in strace's syntax: <c>error=EIO</c></param>
     public static async Task<Strace> OfFlushesAsync(int pid, string fault)
     {
         var start = new ProcessStartInfo("strace",

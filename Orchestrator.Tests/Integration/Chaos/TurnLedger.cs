@@ -1,13 +1,13 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
 /// <summary>
-/// What clients know of one shared value. Each puts its own mark on top of the one that it has read, one turn further,
-/// so every turn that was made but the last was read by whoever made the next.
+/// Tracks one compare-and-swap register. A client reads it and writes the next turn with its own mark, so every
+/// applied turn except the last was read by the writer of the next.
 /// </summary>
-/// <param name="name">of the service that holds the value, in its labels</param>
+/// <param name="name">the service whose labels hold the register</param>
 internal sealed class TurnLedger(string name)
 {
-    /// <summary>What stands there before the first turn.</summary>
+    /// <summary>The mark before the first turn.</summary>
     public const string Nobody = "nobody";
 
     private readonly Lock _gate = new();
@@ -18,7 +18,7 @@ internal sealed class TurnLedger(string name)
 
     public string Name => name;
 
-    /// <summary>Who reads from now on must not see an older turn.</summary>
+    /// <summary>The oldest turn that a read starting now may return.</summary>
     public int Floor
     {
         get
@@ -28,7 +28,7 @@ internal sealed class TurnLedger(string name)
         }
     }
 
-    /// <summary>The newest that was read.</summary>
+    /// <summary>The newest turn that was read.</summary>
     public int Last
     {
         get
@@ -56,7 +56,7 @@ internal sealed class TurnLedger(string name)
         }
     }
 
-    /// <param name="floor">what it was before the read began</param>
+    /// <param name="floor">the floor before the read began</param>
     public void Saw(int floor, int turn, string mark)
     {
         lock (_gate)
@@ -71,7 +71,7 @@ internal sealed class TurnLedger(string name)
         }
     }
 
-    /// <summary>After a last read, when nothing is under way any more.</summary>
+    /// <summary>Call after a final read, when no request is in flight.</summary>
     public ImmutableArray<string> Problems()
     {
         lock (_gate)

@@ -3,14 +3,14 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>What has to hold of a group that is healed and that nobody writes to any more.</summary>
+/// <summary>Checks the invariants of a healed group after all writes have stopped.</summary>
 internal static class Verdict
 {
-    /// <summary>Kills the managers on the way.</summary>
-    /// <returns>how many commands came to the log more than once</returns>
+    /// <summary>Runs all checks, which kills the managers.</summary>
+    /// <returns>the number of commands that appear in the log more than once</returns>
     public static async Task<int> ReachAsync(ChaosGroup group, History history)
     {
-        // All that was confirmed before is behind this index.
+        // All acknowledged writes precede this index.
         var last = (ulong)(long)(await MarkAsync(group, history))["Version"]!["Index"]!;
         await ReadAsync(group.Managers, history);
         await group.Kill9Async();
@@ -43,13 +43,13 @@ internal static class Verdict
         return await api.ReadAsync($"/services/{id}");
     }
 
-    /// <summary>Every manager shows the same, and nothing that contradicts what the clients know.</summary>
+    /// <summary>Checks that all managers return the same state, and that it matches the clients' history.</summary>
     public static async Task ReadAsync(IReadOnlyList<DaemonProcess> managers, History history)
     {
         var client = new LoadClient("reader", [managers[0].Api], history, new Random(0));
         for (var register = 0; register < History.Registers; register++)
             Assert.That(await client.ReadAsync(register), Is.Not.Null, "a healed group answers");
-        // The leader may still say of an update that it is through.
+        // The leader may still mark an update as completed.
         var shown = await Eventually.Get("the same services on every manager",
             () => Task.WhenAll(managers.Select(manager => manager.Api.ReadAsync("/services"))),
             lists => lists.All(services => JsonNode.DeepEquals(services, lists[0])));

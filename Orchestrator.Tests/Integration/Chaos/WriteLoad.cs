@@ -13,8 +13,8 @@ internal sealed class WriteLoad : IAsyncDisposable
             .Select(number => new LoadClient($"c{number}", managers, history, new Random(seed * clients + number)))
             .Select(client => client.RunAsync(Pace, _stop.Token)));
 
-    /// <summary>Completes when every client has had its last answer.</summary>
-    /// <exception cref="InvalidOperationException">a client got an answer that no fault excuses</exception>
+    /// <summary>Completes when every client has received its last response.</summary>
+    /// <exception cref="InvalidOperationException">a client got a response that no fault explains</exception>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();

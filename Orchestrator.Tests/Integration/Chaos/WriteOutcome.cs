@@ -1,23 +1,23 @@
 namespace Orchestrator.Tests.Integration.Chaos;
 
-/// <summary>What a client knows of a write of its own.</summary>
+/// <summary>The outcome of a write, as seen by its client.</summary>
 internal enum WriteOutcome
 {
     Acknowledged,
 
-    /// <summary>It was not made, and never will be.</summary>
+    /// <summary>The write was not applied and never will be.</summary>
     Refused,
 
-    /// <summary>It may have been made, or be made later.</summary>
+    /// <summary>The write may have been applied, or may be applied later.</summary>
     Unknown,
 
-    /// <summary>Nobody was there to take it.</summary>
+    /// <summary>The connection could not be established.</summary>
     NotSent,
 }
 
 internal static class WriteOutcomes
 {
-    /// <param name="limit">after this a client does not wait any longer for an answer</param>
+    /// <param name="limit">the request timeout</param>
     public static async Task<(WriteOutcome Outcome, ApiAnswer? Answer)> SendAsync(
         ApiSocket manager, HttpMethod method, string url, string? body, TimeSpan limit)
     {
@@ -37,11 +37,8 @@ internal static class WriteOutcomes
         }
     }
 
-    /// <summary>
-    /// As strict as the product's words allow: whatever does not say that the outcome is unknown claims that nothing
-    /// was changed, and is held to that.
-    /// </summary>
-    /// <exception cref="InvalidOperationException">an answer that no fault excuses</exception>
+    /// <summary>An error that does not report an unknown outcome counts as a promise that nothing changed.</summary>
+    /// <exception cref="InvalidOperationException">a response that no fault explains</exception>
     public static WriteOutcome Of(ApiAnswer answer)
     {
         if (answer.Status is >= 200 and <= 299)

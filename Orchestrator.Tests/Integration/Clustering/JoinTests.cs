@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Tests.Integration.Clustering;
 
-/// <summary>Joining a real manager over loopback, and everything that can be wrong with it.</summary>
+/// <summary>Failed attempts to join a real manager over loopback.</summary>
 internal sealed class JoinTests
 {
     private DaemonProcess _manager = null!;
@@ -30,14 +30,14 @@ internal sealed class JoinTests
     }
 
     [Test]
-    public Task A_token_that_is_none_is_refused_before_anything_is_sent() => RefusedAsync("nonsense", _address, "token");
+    public Task A_malformed_token_is_refused_before_anything_is_sent() => RefusedAsync("nonsense", _address, "token");
 
     [Test]
-    public Task A_wrong_secret_is_told_as_such() =>
+    public Task A_wrong_token_secret_is_reported() =>
         RefusedAsync(_token[..^25] + new string('0', 24) + "1", _address, "token");
 
     [Test]
-    public Task A_token_of_another_cluster_is_told_by_its_digest() =>
+    public Task A_token_of_another_cluster_fails_the_digest_check() =>
         RefusedAsync("SWMTKN-1-" + new string('1', 50) + _token[^26..], _address, "digest");
 
     [Test]
@@ -51,7 +51,7 @@ internal sealed class JoinTests
     }
 
     [Test]
-    public async Task A_port_that_never_answers_is_named_and_not_waited_for()
+    public async Task An_unresponsive_port_times_out_and_is_named()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
@@ -71,10 +71,10 @@ internal sealed class JoinTests
     [TestCase("127.0.0.1:99999")]
     [TestCase("no such host:2377")]
     [TestCase("")]
-    public Task An_address_that_is_none_is_named(string address) => RefusedAsync(_token, address, address);
+    public Task An_invalid_address_is_named(string address) => RefusedAsync(_token, address, address);
 
     [Test]
-    public async Task Who_is_in_a_cluster_already_is_told_so_and_stays_in_it()
+    public async Task A_node_already_in_a_cluster_cannot_join_and_stays_a_member()
     {
         var refused = await JoinAsync(_manager, _token, _address);
         Assert.That(refused.ExitCode, Is.Not.Zero);

@@ -64,7 +64,7 @@ internal sealed class LabClusterTests(ClientKind client)
     }
 
     [Test]
-    public async Task The_tasks_of_a_cut_host_move_and_when_it_is_back_nothing_runs_twice()
+    public async Task Tasks_of_a_partitioned_host_move_and_do_not_run_twice_after_it_returns()
     {
         await _cluster.Lab.Cut(3);
         await _cluster.WaitNodeAsync(3, "down");
@@ -103,7 +103,7 @@ internal sealed class LabClusterTests(ClientKind client)
     }
 
     [Test]
-    public async Task Every_node_has_its_task_and_jobs_come_to_their_end()
+    public async Task A_global_service_runs_on_every_node_and_jobs_complete()
     {
         (await Manager.RunAsync(client, "service", "create", "--quiet", "--name", "all", "--mode", "global", "--stop-grace-period",
             "1s", "busybox:local", "sleep", "36000")).Succeeded();
@@ -121,7 +121,7 @@ internal sealed class LabClusterTests(ClientKind client)
     }
 
     [Test]
-    public async Task An_update_that_fails_costs_one_task_and_goes_back()
+    public async Task A_failing_update_replaces_one_task_and_rolls_back()
     {
         var before = await _cluster.AllContainersAsync();
         var update = await Manager.RunAsync( // the delay leaves a busy engine time to report the exit

@@ -2,7 +2,7 @@ using Orchestrator.Tests.Integration.Networks;
 
 namespace Orchestrator.Tests.Integration.Clustering;
 
-/// <summary>Thirty tasks behind a published port that is asked all the time, at every host, whatever is done to them.</summary>
+/// <summary>Updates and scales thirty tasks while their published port is under load on every host.</summary>
 [TestFixture(ClientKind.Swarmnet)]
 [TestFixture(ClientKind.Docker)]
 [Category("Lab"), Category("Quiet"), Category("Long")]
@@ -64,7 +64,7 @@ internal sealed class LoadedClusterTests(ClientKind client)
     }
 
     [Test]
-    public async Task An_update_whose_leader_is_killed_goes_on_and_loses_no_request()
+    public async Task An_update_continues_after_the_leader_is_killed_and_loses_no_request()
     {
         var killed = await LeaderAsync(_cluster.Manager);
         var other = _cluster.Daemon(killed % 3 + 1);
@@ -107,13 +107,13 @@ internal sealed class LoadedClusterTests(ClientKind client)
     /// <summary>Two loads at once: new connections, and those that are kept open.</summary>
     private sealed class Load(Lab lab, int port, params int[] hosts) : IAsyncDisposable
     {
-        private const int ASecond = 100;
+        private const int PerSecond = 100;
 
         private readonly SteadyLoad _new = SteadyLoad.Start(
-            lab.Client, hosts.Select(host => lab.At(host, port)), ASecond);
+            lab.Client, hosts.Select(host => lab.At(host, port)), PerSecond);
 
         private readonly SteadyLoad _kept = SteadyLoad.StartKept(
-            lab.Client, hosts.Select(host => lab.At(host, port)), ASecond, "/nth");
+            lab.Client, hosts.Select(host => lab.At(host, port)), PerSecond, "/nth");
 
         public Task AnsweredMoreAsync(int count) => Task.WhenAll(_new.AnsweredMoreAsync(count), _kept.AnsweredMoreAsync(count));
 

@@ -48,21 +48,21 @@ internal sealed class ManagersTests
         await leader.StartAgainAsync();
         await others[1].WaitReachableAsync(3);
         await leader.WaitReachableAsync(3);
-        // It may have been placed on the host whose daemon was away.
+        // The task may have been placed on the host whose daemon was down.
         await leader.Api.WaitRunningAsync("more", 1);
         Assert.That((await leader.Api.WaitRunningAsync("web", 3)).Select(task => task.Id), Is.EquivalentTo(before.Select(task => task.Id)));
 
-        // Whoever is asked tells the same, also who was away.
-        var told = await Task.WhenAll(_managers.Select(async manager => (await manager.SwarmnetAsync(
+        // Every manager reports the same events, including the one that was down.
+        var logs = await Task.WhenAll(_managers.Select(async manager => (await manager.SwarmnetAsync(
             "events", "--since", "1h", "--until", "0s", "--filter", "type=service", "--filter", "type=task", "--format", "json")).Succeeded()));
-        Assert.That(told[0], Does.Contain("\"Type\":\"task\",\"Action\":\"running\"").And.Contain("\"name\":\"more\""));
-        Assert.That(told.Distinct().Count(), Is.EqualTo(1), string.Join("\n\n", told));
+        Assert.That(logs[0], Does.Contain("\"Type\":\"task\",\"Action\":\"running\"").And.Contain("\"name\":\"more\""));
+        Assert.That(logs.Distinct().Count(), Is.EqualTo(1), string.Join("\n\n", logs));
         Assert.That((await others[1].SwarmnetAsync("events", "--since", "1h", "--until", "0s", "--filter", "type=node")).Succeeded(),
             Does.Contain("(leader.new=true, leader.old=false)"));
     }
 
     [Test]
-    public async Task An_update_goes_on_under_the_next_leader()
+    public async Task An_update_continues_under_the_next_leader()
     {
         var web = ServiceSpecs.Web("web", 6);
         web["UpdateConfig"] = new JsonObject { ["Parallelism"] = 1, ["Delay"] = 1_000_000_000, ["Order"] = "stop-first" };
@@ -88,7 +88,7 @@ internal sealed class ManagersTests
         tasks => tasks.Count(task => (string?)task.Json["Spec"]!["ContainerSpec"]!["Env"]?[0] == "TURN=2") >= atLeast);
 
     [Test]
-    public async Task Without_quorum_writes_are_refused_and_tasks_go_on()
+    public async Task Without_quorum_writes_are_refused_and_tasks_keep_running()
     {
         await _managers[0].Api.CreateAsync(ServiceSpecs.Web("web", 3));
         await _managers[0].Api.WaitRunningAsync("web", 3);
@@ -132,7 +132,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
-    public async Task A_demoted_leader_hands_over_first()
+    public async Task A_demoted_leader_transfers_leadership_first()
     {
         var leader = await LeaderAsync(_managers[0]);
         var other = _managers.First(manager => manager != leader);
@@ -183,7 +183,7 @@ internal sealed class ManagersTests
 
     [Test]
     [Category("Long")]
-    public async Task One_of_three_carries_on_by_force_and_the_others_come_back_as_new_members_only()
+    public async Task After_force_new_cluster_the_other_managers_rejoin_only_as_new_members()
     {
         var (kept, first, second) = (_managers[0], _managers[1], _managers[2]);
         await kept.Api.CreateAsync(ServiceSpecs.Web("web", 3));
@@ -192,7 +192,7 @@ internal sealed class ManagersTests
         var address = await AddressAsync("m1");
         await first.Kill9Async();
         await second.Kill9Async();
-        // As when it was killed before it had kept what sessions said: it knows the managers from its log only.
+        // Simulates a kill before the agent saved its session data: it knows the managers only from its Raft log.
         File.Delete(Path.Combine(first.DataDirectory, "agent", "assignments"));
 
         var taken = await kept.SwarmnetAsync("init", "--force-new-cluster", "--listen-addr", "203.0.113.1:2377");
@@ -204,7 +204,7 @@ internal sealed class ManagersTests
         await Eventually.Get("accepted write", () => kept.Api.PostAsync("/services/create", ServiceSpecs.Web("more", 1)),
             answer => answer.Status == 201);
 
-        // Alone it has no quorum, and hears from the cluster what became of it.
+        // The old manager has no quorum alone, and learns of its demotion from the cluster.
         await first.StartAgainAsync();
         await WaitWorkerAsync(first);
         await Eventually.True("the reason in its log",
@@ -239,7 +239,7 @@ internal sealed class ManagersTests
     }
 
     [Test]
-    public async Task What_an_earlier_membership_has_left_does_not_come_back_with_the_next()
+    public async Task A_leftover_Raft_log_is_not_reused_by_a_new_cluster()
     {
         var host = _managers[2];
         var (log, copy) = (Path.Combine(host.DataDirectory, "raft"), Path.Combine(host.Scratch, "raft"));
@@ -268,7 +268,7 @@ internal sealed class ManagersTests
         await _managers[1].WaitReachableAsync(3);
     }
 
-    /// <summary>The founder, which has never been told of managers to join.</summary>
+    /// <summary>Uses the founding manager, which has no stored join addresses.</summary>
     [Test]
     public async Task A_manager_whose_damaged_log_is_moved_away_comes_back_as_a_new_member()
     {
@@ -290,9 +290,9 @@ internal sealed class ManagersTests
     private async Task<string> AddressAsync(string manager) => (string?)(await _managers[0].Api.ReadAsync("/nodes")).AsArray()
         .Single(node => (string?)node!["Description"]!["Hostname"] == manager)!["ManagerStatus"]?["Addr"] ?? "";
 
-    private async Task<DaemonProcess> LeaderAsync(DaemonProcess asked)
+    private async Task<DaemonProcess> LeaderAsync(DaemonProcess observer)
     {
-        var nodes = await Eventually.Get("a leader", () => asked.Api.ReadAsync("/nodes"), all => GroupReadings.Leader(all) is not null);
+        var nodes = await Eventually.Get("a leader", () => observer.Api.ReadAsync("/nodes"), all => GroupReadings.Leader(all) is not null);
         return _managers[int.Parse(GroupReadings.Leader(nodes)![1..], null) - 1];
     }
 }

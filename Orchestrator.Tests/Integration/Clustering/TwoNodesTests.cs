@@ -50,7 +50,7 @@ internal sealed class TwoNodesTests
 
     [Test]
     [Category("Long")]
-    public async Task Waiting_for_a_drained_node_tells_what_keeps_its_tasks_until_the_deadline()
+    public async Task Waiting_for_a_drain_reports_why_tasks_remain_until_the_deadline()
     {
         (await _manager.SwarmnetAsync("service", "create", "--quiet", "--name", "bound", "--constraint",
             "node.hostname==worker", "sleep", "6000")).Succeeded();
@@ -67,7 +67,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    public async Task Any_task_shows_what_it_uses_wherever_it_runs()
+    public async Task Top_shows_the_resource_usage_of_tasks_on_every_node()
     {
         await CreateWebAsync(2, serves: true);
         var shown = (await _manager.SwarmnetAsync("top", "tasks", "--format", "{{.Node}} {{.Name}} {{.PIDs}} {{.MemUsage}}"))
@@ -107,7 +107,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    public async Task A_removed_node_stops_its_tasks_and_is_refused_until_it_joins_anew()
+    public async Task A_removed_node_stops_its_tasks_and_is_refused_until_it_rejoins()
     {
         await CreateWebAsync(4);
         var refused = await _manager.SwarmnetAsync("node", "rm", "worker");
@@ -135,7 +135,7 @@ internal sealed class TwoNodesTests
     }
 
     [Test]
-    public async Task A_rotated_token_replaces_the_old_one_and_disturbs_nobody()
+    public async Task A_rotated_token_replaces_the_old_one_without_affecting_members()
     {
         var old = (await _manager.SwarmnetAsync("join-token", "-q", "worker")).Succeeded();
         var fresh = (await _manager.SwarmnetAsync("join-token", "--rotate", "-q", "worker")).Succeeded();

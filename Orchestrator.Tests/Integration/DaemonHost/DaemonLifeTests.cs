@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Orchestrator.Tests.Integration.DaemonHost;
 
-/// <summary>Tasks do not notice what happens to their daemon.</summary>
+/// <summary>Tasks keep running when their daemon stops, crashes or restarts.</summary>
 [Category("Smoke")]
 internal sealed class DaemonLifeTests
 {
@@ -38,16 +38,16 @@ internal sealed class DaemonLifeTests
 
     [TestCase(7, "failed")]
     [TestCase(0, "complete")]
-    public async Task What_ended_without_a_daemon_is_reported_with_its_real_exit_code(int code, string state)
+    public async Task A_task_that_exits_while_the_daemon_is_down_reports_its_real_exit_code(int code, string state)
     {
         var daemon = await _daemon.GetAsync();
         await daemon.InitAsync();
-        var sign = Path.Combine(daemon.Scratch, $"go-{code}");
+        var marker = Path.Combine(daemon.Scratch, $"go-{code}");
         await daemon.Api.CreateAsync(
-            ServiceSpecs.Script("s", $"while [ ! -e {sign} ]; do sleep 0.05; done; exit {code}"));
+            ServiceSpecs.Script("s", $"while [ ! -e {marker} ]; do sleep 0.05; done; exit {code}"));
         var task = (await daemon.Api.WaitRunningAsync("s", 1))[0];
         await daemon.Kill9Async();
-        await File.WriteAllTextAsync(sign, "");
+        await File.WriteAllTextAsync(marker, "");
         await Eventually.True("the end of the task", () => daemon.Shims().IsEmpty);
         await daemon.StartAgainAsync();
         var ended = (await Eventually.Get(
@@ -57,7 +57,7 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
-    public async Task A_task_killed_without_a_daemon_is_replaced_when_there_is_one_again()
+    public async Task A_task_killed_while_the_daemon_is_down_is_replaced_after_the_restart()
     {
         var daemon = await _daemon.GetAsync();
         await daemon.InitAsync();
@@ -76,13 +76,13 @@ internal sealed class DaemonLifeTests
     }
 
     [Test]
-    public async Task Termination_ends_the_daemon_cleanly_and_in_time_while_tasks_and_watchers_go_on()
+    public async Task SIGTERM_stops_the_daemon_promptly_despite_open_streams_and_leaves_tasks_running()
     {
         var daemon = await _daemon.GetAsync();
         await daemon.InitAsync();
         await daemon.Api.CreateAsync(ServiceSpecs.Idle("web", 2));
         var before = await daemon.Api.WaitRunningAsync("web", 2);
-        var followed = daemon.Api.GetAsync("/services/web/logs?stdout=1&follow=1"); // an open stream holds nothing up
+        var followed = daemon.Api.GetAsync("/services/web/logs?stdout=1&follow=1"); // must not delay the shutdown
         var clock = Stopwatch.StartNew();
         Assert.That(await daemon.TerminateAsync(), Is.Zero, daemon.ReadLog());
         Assert.That(clock.Elapsed, Is.LessThan(TimeSpan.FromSeconds(10)));

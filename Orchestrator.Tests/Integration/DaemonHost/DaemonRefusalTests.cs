@@ -2,7 +2,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Tests.Integration.DaemonHost;
 
-/// <summary>What a daemon cannot start with: each its own message, a code that says so, and nothing touched.</summary>
+/// <summary>Each startup error has its own message and the right exit code, and changes nothing on disk.</summary>
 internal sealed class DaemonRefusalTests
 {
     private const int Usage = 2;
@@ -49,7 +49,7 @@ internal sealed class DaemonRefusalTests
         RefusedAsync(new DaemonSetup { MoreArguments = ["--config", "/no/such/file"] }, Usage, "/no/such/file");
 
     [Test]
-    public async Task Two_daemons_on_one_data_directory_are_one_too_many()
+    public async Task A_second_daemon_on_the_same_data_directory_is_refused()
     {
         await using var first = await DaemonProcess.StartAsync();
         await first.InitAsync();
@@ -82,7 +82,7 @@ internal sealed class DaemonRefusalTests
     }
 
     [Test]
-    public async Task A_cluster_port_that_is_taken_is_told_at_init_and_leaves_nothing()
+    public async Task Init_reports_a_cluster_port_in_use_and_leaves_no_state()
     {
         using var taken = new TcpListener(System.Net.IPAddress.Loopback, 0);
         taken.Start();
@@ -100,7 +100,7 @@ internal sealed class DaemonRefusalTests
 
     [TestCase(ClientKind.Swarmnet)]
     [TestCase(ClientKind.Docker)]
-    public async Task Another_user_is_told_that_he_may_not(ClientKind client)
+    public async Task Another_user_gets_permission_denied(ClientKind client)
     {
         Clients.Require(client);
         if (!Environment.IsPrivilegedProcess)
@@ -130,7 +130,7 @@ internal sealed class DaemonRefusalTests
     private static string[] Contents(string directory) =>
     [
         .. Directory.EnumerateFiles(directory, "*", SearchOption.AllDirectories)
-            .Where(file => !file.EndsWith("/lock")) // it names the process
+            .Where(file => !file.EndsWith("/lock")) // contains the process ID
             .Order()
             .Select(file => $"{file} {Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(File.ReadAllBytes(file)))}"),
     ];

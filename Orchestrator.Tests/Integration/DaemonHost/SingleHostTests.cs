@@ -27,7 +27,7 @@ internal sealed class SingleHostTests(ClientKind client)
     public async Task EndAsync() => await _reused.DisposeAsync();
 
     [Test]
-    public async Task A_service_lives_its_whole_life()
+    public async Task A_service_is_created_scaled_updated_and_removed()
     {
         var joinLine = (await _daemon.SwarmAsync(client, "init", "--advertise-addr", "127.0.0.1")).Succeeded();
         Assert.That(joinLine, Does.Match(@"join --token SWMTKN-1-[0-9a-z]{50}-[0-9a-z]{25} 127\.0\.0\.1:\d+"));
@@ -66,7 +66,7 @@ internal sealed class SingleHostTests(ClientKind client)
     }
 
     [Test]
-    public async Task Watching_a_service_to_its_goal_ends_when_it_is_reached()
+    public async Task Service_create_waits_until_the_service_converges()
     {
         await _daemon.InitAsync();
         var made = await _daemon.RunAsync(client, "service", "create", "--name", "s", "--replicas", "2", "sleep", "6000");

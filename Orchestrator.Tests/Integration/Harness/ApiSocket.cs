@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Integration.Harness;
 
-/// <summary>An answer of the API as it came.</summary>
+/// <summary>A raw API response.</summary>
 internal sealed record ApiAnswer(int Status, string ContentType, string Body)
 {
     public JsonNode Json => JsonNode.Parse(Body) ?? throw new AssertionException($"no JSON: {this}");
@@ -18,7 +18,7 @@ internal sealed record ApiAnswer(int Status, string ContentType, string Body)
     }
 }
 
-/// <summary>Plain HTTP on a unix socket: no client of the product's between the test and the API.</summary>
+/// <summary>Plain HTTP over a Unix socket, bypassing the product's own client.</summary>
 internal sealed class ApiSocket(string path) : IDisposable
 {
     private readonly HttpClient _client = Connect(path);
@@ -61,8 +61,8 @@ internal sealed class ApiSocket(string path) : IDisposable
         return new ApiAnswer((int)response.StatusCode, type, await response.Content.ReadAsStringAsync(ct));
     }
 
-    /// <summary>The parsed answer of a request that must succeed.</summary>
-    /// <exception cref="HttpRequestException">the managers have no leader just now</exception>
+    /// <summary>The parsed response to a request that must succeed.</summary>
+    /// <exception cref="HttpRequestException">the managers currently have no leader</exception>
     public async Task<JsonNode> ReadAsync(string url)
     {
         var answer = await GetAsync(url);
@@ -74,7 +74,7 @@ internal sealed class ApiSocket(string path) : IDisposable
     public async Task<string> CreateAsync(JsonNode service) =>
         (string)(await PostAsync("/services/create", service)).Succeeded()["ID"]!;
 
-    /// <summary>The body of a response that does not end by itself.</summary>
+    /// <summary>The body of a streaming response.</summary>
     public Task<Stream> FollowAsync(string url) => _client.GetStreamAsync(new Uri(url, UriKind.Relative));
 
     public void Dispose() => _client.Dispose();

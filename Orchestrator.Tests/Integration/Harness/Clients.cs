@@ -19,15 +19,15 @@ internal static class Clients
     public static Task<ProgramResult> SwarmAsync(this DaemonProcess daemon, ClientKind client, params string[] arguments) =>
         client == ClientKind.Docker ? daemon.DockerAsync(["swarm", .. arguments]) : daemon.SwarmnetAsync(arguments);
 
-    /// <summary>The released version gives a manager 5 s to answer: on a busy machine its user tries again.</summary>
+    /// <summary>Retries, because the released version's 5 s join timeout can expire on a busy machine.</summary>
     public static async Task<ProgramResult> JoinWithRetriesAsync(this DaemonProcess host, string token, string address)
     {
-        const int mostAttempts = 6;
+        const int maxAttempts = 6;
         ProgramResult result;
         var attempts = 0;
         do
             result = await host.SwarmnetAsync("join", "--token", token, address);
-        while (result.ExitCode == ExitCode.Unreachable && ++attempts < mostAttempts);
+        while (result.ExitCode == ExitCode.Unreachable && ++attempts < maxAttempts);
         return result;
     }
 

@@ -1,9 +1,9 @@
 namespace Orchestrator.Tests.Integration.Harness;
 
-/// <summary>Daemons that end together.</summary>
+/// <summary>Daemons that are disposed together.</summary>
 internal sealed class DaemonGroup : List<DaemonProcess>, IAsyncDisposable
 {
-    /// <summary>Makes a cluster whose managers all of them are.</summary>
+    /// <summary>Forms a cluster in which every daemon is a manager.</summary>
     public async Task FormAsync()
     {
         var address = await this[0].InitAsync();

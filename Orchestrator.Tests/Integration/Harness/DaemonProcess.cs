@@ -3,13 +3,13 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Integration.Harness;
 
-/// <summary>How a daemon for a test starts.</summary>
+/// <summary>The startup options of a test daemon.</summary>
 internal sealed record DaemonSetup
 {
-    /// <summary>Program and arguments that run the rest in their place: same process id, other surroundings.</summary>
+    /// <summary>A wrapper command that execs the daemon in another environment, keeping the process ID.</summary>
     public ImmutableArray<string> Prefix { get; init; } = [];
 
-    /// <summary>Null is the binary under test.</summary>
+    /// <summary>Null means the binary under test.</summary>
     public string? Program { get; init; }
 
     public string Runtime { get; init; } = "process";
@@ -18,10 +18,10 @@ internal sealed record DaemonSetup
 
     public string? Hostname { get; init; }
 
-    /// <summary>Null is a directory of its own.</summary>
+    /// <summary>Null means a private temporary directory.</summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>Null is one of its own.</summary>
+    /// <summary>Null means a private socket.</summary>
     public string? Socket { get; init; }
 
     public ImmutableArray<string> MoreArguments { get; init; } = [];
@@ -30,10 +30,7 @@ internal sealed record DaemonSetup
         ImmutableSortedDictionary<string, string>.Empty;
 }
 
-/// <summary>
-/// The real program as a process of its own, with its own directories and ports; nothing of it is left at the end, tasks
-/// included.
-/// </summary>
+/// <summary>A real daemon process with its own directories and ports. Disposal also kills its tasks.</summary>
 internal sealed class DaemonProcess : IAsyncDisposable
 {
     private readonly DaemonSetup _setup;
@@ -50,7 +47,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
         Log = Path.Combine(_root.FullName, "log");
     }
 
-    /// <summary>What runs from the next start on.</summary>
+    /// <summary>The binary for the next start.</summary>
     public string Program { get; set; }
 
     public string Hostname => _setup.Hostname ?? "";
@@ -85,17 +82,17 @@ internal sealed class DaemonProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Its directories, but nothing that runs yet.</summary>
+    /// <summary>Creates the directories without starting the daemon.</summary>
     public static DaemonProcess Prepare(DaemonSetup? setup = null) => new(setup ?? new DaemonSetup());
 
-    /// <summary>Completes when the API answers.</summary>
+    /// <summary>Completes when the API responds.</summary>
     public async Task StartAgainAsync()
     {
         Launch();
         await Eventually.Get("an answer of the daemon to /_ping", PingAsync, answered => answered);
     }
 
-    /// <summary>For one that must end by itself.</summary>
+    /// <summary>Starts a daemon that is expected to exit by itself, and returns its exit code.</summary>
     public async Task<int> RunToEndAsync()
     {
         Launch();
@@ -152,18 +149,18 @@ internal sealed class DaemonProcess : IAsyncDisposable
             Environment = { ["SWARMNET_HOST"] = $"unix://{Socket}" }, // so suggested commands need no -H
         });
 
-    /// <summary>Makes a cluster of this node; returns the address of its manager.</summary>
-    /// <param name="spec">of the cluster; null: one that takes nobody for lost because this machine is busy</param>
+    /// <summary>Initializes a cluster on this node and returns the manager's address.</summary>
+    /// <param name="spec">the cluster spec; null for a heartbeat period that tolerates a busy machine</param>
     public async Task<string> InitAsync(string advertise = "127.0.0.1", JsonObject? spec = null)
     {
         (await Api.PostAsync("/swarm/init", new JsonObject
         {
-            ["ListenAddr"] = _setup.Listen, ["AdvertiseAddr"] = advertise, ["Spec"] = spec ?? Patient(),
+            ["ListenAddr"] = _setup.Listen, ["AdvertiseAddr"] = advertise, ["Spec"] = spec ?? TolerantSpec(),
         })).Succeeded();
         return (string)(await Api.ReadAsync("/info"))["Swarm"]!["RemoteManagers"]![0]!["Addr"]!;
     }
 
-    private static JsonObject Patient() => new() { ["Dispatcher"] = new JsonObject { ["HeartbeatPeriod"] = 5_000_000_000 } };
+    private static JsonObject TolerantSpec() => new() { ["Dispatcher"] = new JsonObject { ["HeartbeatPeriod"] = 5_000_000_000 } };
 
     /// <summary>Ids of the supervisors of this daemon's tasks.</summary>
     public ImmutableArray<int> Shims() => Programs.With($"task-shim {DataDirectory}");
@@ -206,7 +203,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
     private void Launch()
     {
         _process?.Dispose();
-        // The shell puts the output into a file and becomes the program: tasks that outlive a daemon hold no pipe of ours.
+        // The shell redirects output to a file and execs, so tasks that outlive the daemon hold no pipe of the test.
         var start = new ProcessStartInfo("/bin/sh",
         [
             "-c", $"exec \"$@\" >>'{Log}' 2>&1 </dev/null", "sh", .. _setup.Prefix, Program, "daemon",
@@ -225,7 +222,7 @@ internal sealed class DaemonProcess : IAsyncDisposable
 
     private static string[] Option(string name, string? value) => value is { Length: > 0 } ? [name, value] : [];
 
-    /// <summary>A task that is killed lets its supervisor clean up; then that ends too.</summary>
+    /// <summary>Kills the tasks, so that their supervisors clean up and exit.</summary>
     private async Task EndTasksAsync()
     {
         try

@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Tests.Integration.Harness;
 
 /// <summary>
-/// A cluster on lab hosts, of which the first is the manager, each with the real program, and with a real engine unless
-/// tasks are processes.
+/// A cluster on lab hosts; the first host is the manager. Each host runs the real daemon, and a real engine unless
+/// the process runtime is used.
 /// </summary>
 internal sealed class LabCluster : IAsyncDisposable
 {
@@ -14,7 +14,7 @@ internal sealed class LabCluster : IAsyncDisposable
 
     public Lab Lab { get; }
 
-    /// <summary>That drives it.</summary>
+    /// <summary>The CLI that drives the cluster.</summary>
     public ClientKind Client { get; }
 
     /// <summary><c>docker</c> or <c>process</c></summary>
@@ -26,7 +26,7 @@ internal sealed class LabCluster : IAsyncDisposable
 
     public int Hosts => _daemons.Count;
 
-    /// <summary>Made with the commands that a user types.</summary>
+    /// <summary>Creates the cluster with the CLI commands that a user would type.</summary>
     /// <param name="runtimeOf">the runtime of each host, where it differs from <paramref name="runtime"/></param>
     /// <param name="configure">changes how the daemon of each host starts</param>
     public static async Task<LabCluster> StartAsync(
@@ -64,7 +64,7 @@ internal sealed class LabCluster : IAsyncDisposable
             await daemon.WaitReachableAsync(Hosts);
     }
 
-    /// <summary>A command of its client to its first manager.</summary>
+    /// <summary>Runs a CLI command against the first manager.</summary>
     public Task<ProgramResult> RunAsync(params string[] arguments) => Manager.RunAsync(Client, arguments);
 
     /// <summary>Host I's daemon, I from 1.</summary>
@@ -90,7 +90,7 @@ internal sealed class LabCluster : IAsyncDisposable
     public async Task WaitNodeAsync(int host, string state) => await Eventually.Get(
         $"host{host} {state}", () => NodeAsync(host), node => (string?)node["Status"]!["State"] == state);
 
-    /// <summary>Until the node's mark says what is wrong with its engine, or that nothing is (null).</summary>
+    /// <summary>Waits until the node's runtime-error label is cleared or set. Returns the error, or null.</summary>
     public async Task<string?> WaitEngineAsync(int host, bool answers) => ErrorOf(await Eventually.Get(
         $"host{host} marked: its engine {(answers ? "answers" : "does not answer")}",
         () => NodeAsync(host), node => ErrorOf(node) is null == answers));
@@ -109,7 +109,7 @@ internal sealed class LabCluster : IAsyncDisposable
 
     private async Task AssembleAsync(bool isReleased)
     {
-        // Nobody is taken for lost because this machine is busy.
+        // A long heartbeat period, so that a busy machine does not mark nodes as down.
         (await Manager.SwarmAsync(Client, "init", "--advertise-addr", Lab.Address(1), "--dispatcher-heartbeat", "5s")).Succeeded();
         var token = (await Manager.SwarmAsync(Client, "join-token", "-q", "worker")).Succeeded();
         var address = $"{Lab.Address(1)}:2377";
@@ -135,7 +135,7 @@ internal sealed class LabCluster : IAsyncDisposable
         [
             "--hook-addr", "0.0.0.0:9324", .. runtime == "docker" ? ["--docker-host", $"unix://{lab.Socket(host)}"] : Array.Empty<string>(),
         ],
-        // As the lab's engines.
+        // The same insecure registries as the lab's engines.
         Environment = ImmutableSortedDictionary<string, string>.Empty.Add("SWARMNET_INSECURE_REGISTRIES", $"{lab.Network}.0/24"),
     };
 }

@@ -4,12 +4,12 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Tests.Integration.Harness;
 
-/// <summary>The lab keeps its promises: hosts reach each other, can be cut off, and nothing is left of them.</summary>
+/// <summary>Tests the lab itself: hosts reach each other, can be partitioned, and are cleaned up fully.</summary>
 [Category("Lab"), Category("Component")]
 [NonParallelizable]
 public sealed class LabTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Test]
     public async Task Hosts_have_names_and_reach_each_other_unless_cut_off_and_nothing_of_them_stays()
@@ -51,13 +51,13 @@ public sealed class LabTests
         listener.DualMode = true;
         listener.Bind(new IPEndPoint(IPAddress.IPv6Any, 80));
         listener.Listen();
-        foreach (var (address, asker) in new[] { (lab.Address(2), "::ffff:192.0.2.10"), (Lab.Address6(2), "fd02::10") })
+        foreach (var (address, peer) in new[] { (lab.Address(2), "::ffff:192.0.2.10"), (Lab.Address6(2), "fd02::10") })
         {
             using var client = lab.Client.Tcp(IPAddress.Parse(address).AddressFamily);
-            using var limit = new CancellationTokenSource(Patience);
+            using var limit = new CancellationTokenSource(WaitTimeout);
             await client.ConnectAsync(address, 80, limit.Token);
             using var accepted = await listener.AcceptAsync(limit.Token);
-            Assert.That(((IPEndPoint)accepted.RemoteEndPoint!).Address, Is.EqualTo(IPAddress.Parse(asker)));
+            Assert.That(((IPEndPoint)accepted.RemoteEndPoint!).Address, Is.EqualTo(IPAddress.Parse(peer)));
         }
     }
 
@@ -123,7 +123,7 @@ public sealed class LabTests
     }
 
     [Test]
-    public async Task A_deaf_host_is_heard_by_others_and_hears_them_again()
+    public async Task A_one_way_partition_drops_only_inbound_traffic_and_can_be_healed()
     {
         await using var lab = await Lab.HostsAsync(2);
         await lab.Deafen(1, 2);
@@ -155,7 +155,7 @@ public sealed class LabTests
 
     private static async Task EndAsync(Process process)
     {
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(WaitTimeout);
         await process.WaitForExitAsync(limit.Token);
     }
 }

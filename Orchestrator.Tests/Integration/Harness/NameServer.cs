@@ -20,7 +20,7 @@ internal sealed class NameServer : IAsyncDisposable
         _run = Task.Run(() => RunAsync(_stop.Token));
     }
 
-    /// <summary>Holds back each response until it completes.</summary>
+    /// <summary>Each response is delayed until this callback completes.</summary>
     public Func<Task> BeforeAnswer { get; set; } = () => Task.CompletedTask;
 
     /// <param name="socket">already bound</param>
@@ -46,24 +46,24 @@ internal sealed class NameServer : IAsyncDisposable
         var buffer = new byte[512];
         while (true)
         {
-            var asked = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(IPAddress.Any, 0), ct);
+            var input = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(IPAddress.Any, 0), ct);
             await BeforeAnswer();
-            await _socket.SendToAsync(Answer(buffer.AsSpan(0, asked.ReceivedBytes)), SocketFlags.None, asked.RemoteEndPoint, ct);
+            await _socket.SendToAsync(Answer(buffer.AsSpan(0, input.ReceivedBytes)), SocketFlags.None, input.RemoteEndPoint, ct);
         }
     }
 
-    private byte[] Answer(ReadOnlySpan<byte> question)
+    private byte[] Answer(ReadOnlySpan<byte> query)
     {
         var end = HeaderLength;
-        while (question[end] != 0)
-            end += question[end] + 1;
+        while (query[end] != 0)
+            end += query[end] + 1;
         end += 5; // the last label, type and class
-        var isAddress = question[end - 3] == AddressType;
+        var isAddress = query[end - 3] == AddressType;
         byte[] header =
         [
-            question[0], question[1], 0x81, 0x80, 0, 1, 0, (byte)(isAddress ? 1 : 0), 0, 0, 0, 0,
+            query[0], query[1], 0x81, 0x80, 0, 1, 0, (byte)(isAddress ? 1 : 0), 0, 0, 0, 0,
         ];
         byte[] record = isAddress ? [0xc0, HeaderLength, 0, 1, 0, 1, 0, 0, 0, 5, 0, 4, .. _address] : [];
-        return [.. header, .. question[HeaderLength..end], .. record];
+        return [.. header, .. query[HeaderLength..end], .. record];
     }
 }

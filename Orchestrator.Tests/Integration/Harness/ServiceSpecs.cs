@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Integration.Harness;
 
-/// <summary>Services and readings as JSON of the API.</summary>
+/// <summary>Builds service specs and reads tasks, in the API's JSON.</summary>
 internal static class ServiceSpecs
 {
     public static JsonObject Service(string name, int replicas, string image, params string[] arguments) => new()
@@ -32,7 +32,7 @@ internal static class ServiceSpecs
     /// <summary>Tasks that only run. They start much faster than the sample server of a managed build.</summary>
     public static JsonObject Idle(string name, int replicas) => Service(name, replicas, "sleep", "6000");
 
-    /// <summary>A shell script that is not started again.</summary>
+    /// <summary>A shell script that is not restarted.</summary>
     public static JsonObject Script(string name, string script, int replicas = 1)
     {
         var service = Service(name, replicas, "sh", "-c", script);
@@ -50,7 +50,7 @@ internal static class ServiceSpecs
     public static async Task<ImmutableArray<TaskReading>> RunningAsync(this ApiSocket api, string? service = null) =>
         [.. (await api.TasksAsync(service)).Where(task => task is { State: "running", DesiredState: "running" })];
 
-    /// <summary>Exactly so many run.</summary>
+    /// <summary>Waits until exactly that many tasks run.</summary>
     public static async Task<ImmutableArray<TaskReading>> WaitRunningAsync(
         this ApiSocket api, string service, int count, TimeSpan? patience = null)
     {
@@ -63,7 +63,7 @@ internal static class ServiceSpecs
         return [.. all.Where(task => task.IsRunning)];
     }
 
-    /// <summary>The newest version of a service, changed and sent back.</summary>
+    /// <summary>Reads the service's current spec, changes it and posts the update.</summary>
     public static async Task<ApiAnswer> UpdateAsync(this ApiSocket api, string service, Action<JsonNode> change)
     {
         var current = await api.ReadAsync($"/services/{service}");

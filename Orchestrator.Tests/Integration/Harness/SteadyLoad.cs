@@ -4,20 +4,20 @@ using System.Text;
 
 namespace Orchestrator.Tests.Integration.Harness;
 
-/// <summary>What became of a load.</summary>
-/// <param name="Failures">when by the clock of the daemons' logs, where, and why</param>
-/// <param name="Answers">how often each was given</param>
+/// <summary>The result of a load run.</summary>
+/// <param name="Failures">time (by the clock of the daemons' logs), target and reason of each failure</param>
+/// <param name="Answers">the count of each distinct response</param>
 internal sealed record LoadResult(
     int Count, ImmutableArray<string> Failures, ImmutableSortedDictionary<string, int> Answers);
 
 /// <summary>
-/// Requests to a web server at a steady pace, to each target in turn, whatever became of those before: each over a new
-/// connection, or over those that many clients keep open.
+/// Open-loop HTTP load at a fixed rate, round-robin over the targets. Requests use either a new connection each, or
+/// the keep-alive connections of several clients.
 /// </summary>
 internal sealed class SteadyLoad : IAsyncDisposable
 {
-    /// <summary>No multiple of the number of targets: each of them keeps a connection to each.</summary>
-    private const int KeepingClients = 10;
+    /// <summary>Not a multiple of the number of targets, so each client keeps a connection to each target.</summary>
+    private const int KeepAliveClients = 10;
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(10);
@@ -39,10 +39,10 @@ internal sealed class SteadyLoad : IAsyncDisposable
         _run = Task.Run(() => RunAsync(aSecond));
     }
 
-    /// <returns>the answer</returns>
+    /// <returns>the response</returns>
     private delegate Task<string> Request(IPEndPoint target, CancellationToken ct);
 
-    /// <summary>So far.</summary>
+    /// <summary>The number of responses so far.</summary>
     public int Answered
     {
         get
@@ -54,21 +54,21 @@ internal sealed class SteadyLoad : IAsyncDisposable
 
     private TimeSpan Elapsed => TimeProvider.System.GetElapsedTime(_start);
 
-    /// <summary>New connections, each of which asks one thing and reads to the end.</summary>
+    /// <summary>Sends each request over a new connection and reads the response to the end.</summary>
     public static SteadyLoad Start(
         NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok", string? host = null)
     {
-        var question = Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\n{(host is null ? "" : $"Host: {host}\r\n")}\r\n");
+        var payload = Encoding.ASCII.GetBytes($"GET {path} HTTP/1.0\r\n{(host is null ? "" : $"Host: {host}\r\n")}\r\n");
         ImmutableArray<IPEndPoint> all = [.. targets];
         return new(all, aSecond, count => from.Tcp(count, all[0].AddressFamily)
-            .Select(socket => new Request((target, ct) => AskAsync(socket, target, question, ct))));
+            .Select(socket => new Request((target, ct) => GetAsync(socket, target, payload, ct))));
     }
 
     /// <summary>Clients that keep their connections as long as the server does.</summary>
     public static SteadyLoad StartKept(
         NetworkSpace from, IEnumerable<IPEndPoint> targets, int aSecond = 200, string path = "/ok", string? host = null)
     {
-        var clients = new HttpClient[KeepingClients];
+        var clients = new HttpClient[KeepAliveClients];
         for (var i = 0; i < clients.Length; i++)
         {
             clients[i] = from.Http(Limit, keepsConnection: true);
@@ -80,14 +80,14 @@ internal sealed class SteadyLoad : IAsyncDisposable
                 (await client.GetStringAsync(new Uri($"http://{target}{path}"), ct)).TrimEnd())), clients);
     }
 
-    /// <summary>Waits until so many more were answered: what was done before has had its effect on them.</summary>
+    /// <summary>Waits for that many more responses, which therefore reflect earlier changes.</summary>
     public Task AnsweredMoreAsync(int count)
     {
         var enough = Answered + count;
         return Eventually.True($"{count} more answers", () => Answered >= enough);
     }
 
-    /// <summary>Starts no more requests, and waits for those that are under way.</summary>
+    /// <summary>Stops sending requests and waits for those in flight.</summary>
     public async Task<LoadResult> EndAsync()
     {
         await _stop.CancelAsync();
@@ -104,18 +104,18 @@ internal sealed class SteadyLoad : IAsyncDisposable
 
     private async Task<int> RunAsync(int aSecond)
     {
-        var asked = new List<Task>();
-        var mostInStep = (int)Math.Ceiling(2 * aSecond * Step.TotalSeconds); // a machine that stood still makes no crowd
+        var requests = new List<Task>();
+        var maxPerStep = (int)Math.Ceiling(2 * aSecond * Step.TotalSeconds); // no burst after a machine stall
         using var timer = new PeriodicTimer(Step);
         while (!_stop.IsCancellationRequested)
         {
-            var due = Math.Min((int)(Elapsed.TotalSeconds * aSecond) - asked.Count, mostInStep);
+            var due = Math.Min((int)(Elapsed.TotalSeconds * aSecond) - requests.Count, maxPerStep);
             foreach (var request in _prepare(due))
-                asked.Add(RunAsync(request, _targets[asked.Count % _targets.Length]));
+                requests.Add(RunAsync(request, _targets[requests.Count % _targets.Length]));
             await timer.WaitForNextTickAsync();
         }
-        await Task.WhenAll(asked);
-        return asked.Count;
+        await Task.WhenAll(requests);
+        return requests.Count;
     }
 
     private async Task RunAsync(Request request, IPEndPoint target)
@@ -139,7 +139,7 @@ internal sealed class SteadyLoad : IAsyncDisposable
     private static string Reasons(Exception exception) =>
         exception.InnerException is { } inner ? $"{exception.Message} {Reasons(inner)}" : exception.Message;
 
-    private static async Task<string> AskAsync(Socket socket, IPEndPoint target, byte[] question, CancellationToken ct)
+    private static async Task<string> GetAsync(Socket socket, IPEndPoint target, byte[] payload, CancellationToken ct)
     {
         var step = "connecting";
         try
@@ -148,7 +148,7 @@ internal sealed class SteadyLoad : IAsyncDisposable
             {
                 await socket.ConnectAsync(target, ct);
                 step = "asking";
-                await socket.SendAsync(question, ct);
+                await socket.SendAsync(payload, ct);
                 step = "reading";
                 var answer = await ReadAsync(socket, ct);
                 return answer.Length > 0 ? answer : throw new IOException("it was closed without an answer");

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orchestrator.Tests.Integration.Harness;
 
-/// <summary>Answers each datagram, from inside a task's network: who answers, who asked, how many bytes.</summary>
+/// <summary>Replies to each datagram from a task's network with its name, the source address and the size.</summary>
 internal sealed class UdpEcho : IAsyncDisposable
 {
     private readonly string _name;
@@ -26,8 +26,8 @@ internal sealed class UdpEcho : IAsyncDisposable
         return new UdpEcho(name, socket);
     }
 
-    /// <summary>Asks until an answer comes; each time waits a little for it.</summary>
-    /// <returns>null when none came</returns>
+    /// <summary>Sends a datagram and retries if the response times out.</summary>
+    /// <returns>null if no response arrived</returns>
     public static async Task<string?> AskAsync(Socket from, IPEndPoint target, TimeSpan each, int times = 1)
     {
         var buffer = new byte[2048];
@@ -42,7 +42,7 @@ internal sealed class UdpEcho : IAsyncDisposable
             }
             catch (Exception exception) when (exception is OperationCanceledException or SocketException)
             {
-                continue; // lost, or refused: the next one may be taken
+                continue; // lost or refused: retry
             }
         }
         return null;
@@ -61,11 +61,11 @@ internal sealed class UdpEcho : IAsyncDisposable
         var buffer = new byte[2048];
         while (true)
         {
-            var asked = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(IPAddress.IPv6Any, 0), ct);
-            var address = ((IPEndPoint)asked.RemoteEndPoint).Address;
-            var who = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
-            var answer = Encoding.UTF8.GetBytes($"{_name} answers {who}: {asked.ReceivedBytes} bytes");
-            await _socket.SendToAsync(answer, SocketFlags.None, asked.RemoteEndPoint, ct);
+            var received = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(IPAddress.IPv6Any, 0), ct);
+            var address = ((IPEndPoint)received.RemoteEndPoint).Address;
+            var source = address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+            var answer = Encoding.UTF8.GetBytes($"{_name} answers {source}: {received.ReceivedBytes} bytes");
+            await _socket.SendToAsync(answer, SocketFlags.None, received.RemoteEndPoint, ct);
         }
     }
 }

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.Tests.Integration.Images;
 
-/// <summary>Which image the tasks on two hosts run while a private registry gets newer ones under the same tag.</summary>
+/// <summary>Which image tasks on two hosts run while newer images are pushed to the same tag.</summary>
 [Category("Lab")]
 [NonParallelizable]
 public sealed class ImageLabTests
@@ -27,7 +27,7 @@ public sealed class ImageLabTests
     [SetUp]
     public async Task StartAsync()
     {
-        _registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryDoor.Basic);
+        _registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryAuthMode.Basic);
         var pair = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{RegistryServer.User}:{RegistryServer.Password}"));
         await File.WriteAllTextAsync(Path.Combine(_cluster.Manager.Scratch, "config.json"),
             $$$"""{"auths":{"{{{_registry.Host}}}":{"auth":"{{{pair}}}"} } }""");
@@ -43,7 +43,7 @@ public sealed class ImageLabTests
 
     [Test]
     [Category("Long")]
-    public async Task All_tasks_run_what_the_tag_meant_when_it_was_named()
+    public async Task All_tasks_run_the_digest_that_the_tag_was_resolved_to()
     {
         Push("first");
         await CreateAsync("--replicas", "2");
@@ -58,7 +58,7 @@ public sealed class ImageLabTests
     }
 
     [Test]
-    public async Task What_is_not_pinned_is_as_new_as_the_registry_and_as_old_as_the_node_when_that_does_not_answer()
+    public async Task An_unpinned_image_is_pulled_and_falls_back_to_the_local_copy_if_the_registry_fails()
     {
         Push("first");
         await CreateAsync("--resolve-image", "never", "--constraint", "node.hostname==host2");
@@ -81,7 +81,7 @@ public sealed class ImageLabTests
 
     [Test]
     [Category("Long")]
-    public async Task Whoever_calls_the_services_hook_gives_all_tasks_the_newest_image()
+    public async Task The_deploy_webhook_updates_all_tasks_to_the_newest_image()
     {
         Push("first");
         await CreateAsync("--replicas", "2");
@@ -102,7 +102,7 @@ public sealed class ImageLabTests
         Assert.That(history.Split('\n').Count(line => line.Contains("hook ")), Is.EqualTo(2), history);
     }
 
-    /// <summary>As a pipeline does it that reaches the manager from another network.</summary>
+    /// <summary>Calls the webhook like a CI pipeline on another network.</summary>
     private async Task<string> CallAsync(string address)
     {
         var url = new UriBuilder(address) { Host = _cluster.Lab.Address(1) }.Uri;

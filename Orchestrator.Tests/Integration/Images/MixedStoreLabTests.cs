@@ -39,7 +39,7 @@ public sealed class MixedStoreLabTests
     [TestCase(503, 1)]
     public async Task A_pod_moves_while_the_registry_refuses_but_another_service_gets_no_copy(int status, int from)
     {
-        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryDoor.Open);
+        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryAuthMode.Open);
         var (name, image) = ($"pod{status}", Push(registry, $"app{status}"));
         await CreateAsync(name, from, "--sidecar", $"name=side,image={Push(registry, $"side{status}")},args={string.Join(' ', Sleep)}", image);
         Refuse(registry, status);
@@ -54,7 +54,7 @@ public sealed class MixedStoreLabTests
     [Test]
     public async Task A_task_moves_while_the_registry_hangs([Values(1, 2)] int from)
     {
-        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryDoor.Open);
+        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryAuthMode.Open);
         await CreateAsync($"hang{from}", from, Push(registry, $"hang{from}"));
         registry.StallsLayers = true;
         await MoveAsync($"hang{from}", from);
@@ -63,7 +63,7 @@ public sealed class MixedStoreLabTests
     [Test]
     public async Task A_volume_moves_while_the_registry_refuses()
     {
-        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryDoor.Open);
+        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryAuthMode.Open);
         await CreateAsync("db", 2, "--mount", "source=data,target=/data", Push(registry, "db"));
         await RunAsync("service", "update", "--constraint-rm", "node.hostname==host2", "db");
         Refuse(registry, 401);

@@ -189,7 +189,7 @@ public sealed class PushedImageLabTests
     [Test]
     public async Task Pruning_removes_a_pulled_image_once_no_revision_needs_it()
     {
-        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryDoor.Open);
+        await using var registry = await RegistryServer.StartAsync(_cluster.Lab, RegistryAuthMode.Open);
         registry.Push("pulled", "1", [("busybox", await File.ReadAllBytesAsync("/bin/busybox")), ("version", "pulled"u8.ToArray())],
             $"linux/{HostArchitecture}");
         var before = await OnEachHostAsync("images", "-q");

@@ -35,7 +35,7 @@ internal sealed class PrometheusTests
         }
         await using var prometheus = await PrometheusServer.StartAsync(
             first.Scratch, await Task.WhenAll(daemons.Select(MetricsOfAsync)));
-        // Tasks go where there is a node: each is to have some.
+        // Wait for all nodes first, so that each gets tasks.
         await Eventually.Get("five nodes ready, as all managers see it",
             () => prometheus.QueryAsync("sum by (node) (swarmnet_node_ready)", "node"),
             nodes => names.All(name => nodes.GetValueOrDefault(name) == "3"));
@@ -64,7 +64,7 @@ internal sealed class PrometheusTests
     }
 
     [Test]
-    public async Task The_alerts_say_what_their_own_tests_expect() =>
+    public async Task The_alert_rules_pass_their_promtool_tests() =>
         (await Programs.RunAsync("promtool", "test", "rules", Path.Combine(Samples, "alerts-test.yml"))).Succeeded();
 
     [Test]

@@ -7,11 +7,11 @@ using Microsoft.AspNetCore.Hosting;
 
 namespace Orchestrator.Tests.Integration.Metrics;
 
-/// <summary>A collector of OpenTelemetry gets metrics, traces and the log.</summary>
+/// <summary>An OpenTelemetry collector receives metrics, traces and logs.</summary>
 internal sealed class TelemetryExportTests
 {
     [Test]
-    public async Task The_usual_variables_send_everything_to_a_collector()
+    public async Task The_standard_OTEL_variables_export_everything_to_a_collector()
     {
         var bodies = new ConcurrentQueue<string>();
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -34,11 +34,11 @@ internal sealed class TelemetryExportTests
         });
         await daemon.InitAsync();
         await daemon.Api.CreateAsync(ServiceSpecs.Web("web", 1));
-        bool Came(string path, params string[] words) => bodies.Any(body =>
+        bool Received(string path, params string[] words) => bodies.Any(body =>
             body.StartsWith($"{path} ", StringComparison.Ordinal) && words.All(word => body.Contains(word, StringComparison.Ordinal)));
         await Eventually.True("what the request and the task took", () =>
-            Came("/v1/traces", "POST /services/create", "host1") && Came("/v1/traces", "commit") && Came("/v1/traces", "task start"));
-        await Eventually.True("the log", () => Came("/v1/logs", "swarmnet {Version} is listening on", "host1"));
+            Received("/v1/traces", "POST /services/create", "host1") && Received("/v1/traces", "commit") && Received("/v1/traces", "task start"));
+        await Eventually.True("the log", () => Received("/v1/logs", "swarmnet {Version} is listening on", "host1"));
         await Eventually.True("the use of a task at the collector", () => bodies.Any(body =>
             body.StartsWith("/v1/metrics ", StringComparison.Ordinal) && body.Contains("swarm_manager_nodes")
             && body.Contains("swarmnet_task_memory_bytes") && body.Contains("zone") && body.Contains("host1")));
@@ -62,7 +62,7 @@ internal sealed class TelemetryExportTests
     [TestCase("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4317")]
     [TestCase("OTEL_EXPORTER_OTLP_LOGS_PROTOCOL", "http")]
     [TestCase("OTEL_METRIC_EXPORT_INTERVAL", "1s")]
-    public async Task A_variable_that_makes_no_sense_is_refused(string name, string value)
+    public async Task An_invalid_OTEL_variable_is_refused(string name, string value)
     {
         await using var daemon = DaemonProcess.Prepare(new DaemonSetup
         {

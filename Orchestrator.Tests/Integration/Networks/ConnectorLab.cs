@@ -3,13 +3,10 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.Tests.Integration.Networks;
 
-/// <summary>
-/// A host and its router, each a network namespace with nothing around it, and processes that live in one. All of it
-/// ends with this object.
-/// </summary>
+/// <summary>A host and its router as isolated network namespaces, with processes. Disposal removes all.</summary>
 internal sealed class ConnectorLab : IAsyncDisposable
 {
-    /// <summary>What the router's own part makes, as far as joining needs it.</summary>
+    /// <summary>The part of the router's nftables table that joining needs.</summary>
     private const string Table = """
         table inet sn {
           set own4 { type ifname . ipv4_addr; }
@@ -22,10 +19,10 @@ internal sealed class ConnectorLab : IAsyncDisposable
         }
         """;
 
-    private static int _made;
+    private static int _created;
 
     private readonly List<Process> _processes = [];
-    private readonly string _name = $"sn{Environment.ProcessId % 100000}x{Interlocked.Increment(ref _made)}";
+    private readonly string _name = $"sn{Environment.ProcessId % 100000}x{Interlocked.Increment(ref _created)}";
 
     internal NetworkPrograms Programs { get; } = new(TimeProvider.System);
 
@@ -33,7 +30,7 @@ internal sealed class ConnectorLab : IAsyncDisposable
 
     internal string Host => $"/run/netns/{_name}h";
 
-    /// <summary>A process that lives on the host.</summary>
+    /// <summary>A process in the host's namespace.</summary>
     internal int HostPid { get; private set; }
 
     internal static async Task<ConnectorLab> CreateAsync()
@@ -57,7 +54,7 @@ internal sealed class ConnectorLab : IAsyncDisposable
         return lab;
     }
 
-    /// <summary>A process with a network namespace of its own, as a task's supervisor makes it.</summary>
+    /// <summary>Starts a process in its own network namespace, as a task's supervisor does.</summary>
     internal async Task<int> StartTaskAsync()
     {
         var pid = Start("unshare", "--net", "sleep", "600").Id;
@@ -82,7 +79,7 @@ internal sealed class ConnectorLab : IAsyncDisposable
     internal Task<string> RunAsync(string space, params string[] command) =>
         Programs.RunAsync(space, [.. command], "", CancellationToken.None);
 
-    /// <returns>all that the router's sets say of who is joined</returns>
+    /// <returns>the router's nftables table, whose sets list the joined endpoints</returns>
     internal async Task<string> SetsAsync() => await RunAsync(Router, "nft", "list", "table", "inet", "sn");
 
     public async ValueTask DisposeAsync()

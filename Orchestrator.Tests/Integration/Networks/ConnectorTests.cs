@@ -46,7 +46,7 @@ public sealed class ConnectorTests
     }
 
     [Test]
-    public async Task Who_joins_again_is_joined_once_and_what_was_half_made_is_completed()
+    public async Task Joining_is_idempotent_and_completes_a_partial_join()
     {
         await using var lab = await ConnectorLab.CreateAsync();
         using var connector = new Connector(lab.Programs, lab.Router, lab.HostPid);
@@ -64,7 +64,7 @@ public sealed class ConnectorTests
     }
 
     [Test]
-    public async Task Who_cannot_join_leaves_nothing_behind_and_is_told_why()
+    public async Task A_failed_join_reports_the_reason_and_leaves_nothing_behind()
     {
         await using var lab = await ConnectorLab.CreateAsync();
         using var connector = new Connector(lab.Programs, lab.Router, lab.HostPid);
@@ -114,7 +114,7 @@ public sealed class ConnectorTests
         await connector.JoinAsync(Task, pid, [First, Second], default);
         await connector.JoinAsync(Endpoint, Third, null, default);
 
-        // The kernel removes its interfaces with its namespace, and nobody is told.
+        // The kernel removes the interfaces with the namespace, without notifying the connector.
         await lab.EndAsync(pid);
         await connector.LeaveAsync(Task, default);
 

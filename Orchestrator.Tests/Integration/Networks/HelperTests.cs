@@ -10,14 +10,14 @@ using Orchestrator.Tests.Support.Networks;
 namespace Orchestrator.Tests.Integration.Networks;
 
 /// <summary>
-/// The real process, on a host that is a network namespace, asked by a task. The host's name server is one of the test
-/// on that host's own loopback.
+/// A task queries the real network helper process. The host is a network namespace, with a fake upstream DNS server
+/// on its loopback.
 /// </summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Lab"), Category("Component")]
 public sealed class HelperTests : IAsyncDisposable
 {
-    private static readonly TaskId Asker = new("a1b2c3d4e5f6g7h8i9j0k1l2m");
+    private static readonly TaskId ClientTask = new("a1b2c3d4e5f6g7h8i9j0k1l2m");
     private static readonly IPEndPoint Names = IPEndPoint.Parse("169.254.77.53:53");
 
     /// <summary>Nothing is retransmitted, so a lost request times out at any limit. A busy host only delays one.</summary>
@@ -30,7 +30,7 @@ public sealed class HelperTests : IAsyncDisposable
     private NetworkSpace _task = null!;
     private HelperOptions _options = null!;
 
-    /// <summary>That askers and callers of the plugin have got so far.</summary>
+    /// <summary>DNS responses received so far; the next field counts plugin responses.</summary>
     private int _answers;
     private int _calls;
 
@@ -44,7 +44,7 @@ public sealed class HelperTests : IAsyncDisposable
         _task = NetworkSpace.OfProcess(pid);
         using var connector = new Connector(_lab.Programs, _lab.Router, _lab.HostPid);
         var attachment = Attachment.Parse("gate@1 addr@10.0.1.5 gw@10.0.1.1 net@1 subnet@10.0.1.0/24 mtu@1450")!;
-        await connector.JoinAsync(Asker, pid, [attachment], default);
+        await connector.JoinAsync(ClientTask, pid, [attachment], default);
 
         _options = new HelperOptions(
             Path.Combine(_directory, "network"), Path.Combine(_directory, "names"), _lab.Router, PluginSocket,
@@ -67,43 +67,43 @@ public sealed class HelperTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_task_is_answered_by_the_cluster_and_by_the_hosts_name_servers()
+    public async Task A_task_resolves_cluster_names_and_external_names()
     {
         await Launcher("one").EnsureAsync(default);
 
-        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.2 600"));
-        Assert.That(await AskAsync("web", isStream: true), Is.EqualTo("10.0.1.2 600"));
-        Assert.That(await AskAsync("example.com"), Is.EqualTo("192.0.2.1 60"));
-        Assert.That(await AskAsync("example.com", isStream: true), Is.EqualTo("192.0.2.1 60"));
+        Assert.That(await DigAsync("web"), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await DigAsync("web", isStream: true), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await DigAsync("example.com"), Is.EqualTo("192.0.2.1 60"));
+        Assert.That(await DigAsync("example.com", isStream: true), Is.EqualTo("192.0.2.1 60"));
     }
 
     [Test]
-    public async Task What_the_daemon_and_the_host_write_counts_at_once()
+    public async Task Changes_to_the_name_table_and_resolv_conf_apply_immediately()
     {
         await Launcher("one").EnsureAsync(default);
-        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.2 600"));
-        Assert.That(await AskAsync("example.com"), Is.EqualTo("192.0.2.1 60"));
+        Assert.That(await DigAsync("web"), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await DigAsync("example.com"), Is.EqualTo("192.0.2.1 60"));
 
         for (var i = 10; i < 40; i++)
         {
             WriteNames($"10.0.1.{i}");
-            Assert.That(await AskAsync("web"), Is.EqualTo($"10.0.1.{i} 600"));
+            Assert.That(await DigAsync("web"), Is.EqualTo($"10.0.1.{i} 600"));
         }
         await File.WriteAllTextAsync(_options.NamesFile, "{ half");
-        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.39 600"), "a damaged file leaves what was there");
+        Assert.That(await DigAsync("web"), Is.EqualTo("10.0.1.39 600"), "a damaged file leaves what was there");
 
         Serve("127.0.0.2", "192.0.2.2");
         await File.WriteAllTextAsync(_options.Resolvers, "nameserver 127.0.0.2\n");
-        Assert.That(await AskAsync("example.com"), Is.EqualTo("192.0.2.2 60"));
+        Assert.That(await DigAsync("example.com"), Is.EqualTo("192.0.2.2 60"));
     }
 
     [Test]
-    public async Task No_question_is_lost_while_another_binary_takes_its_place()
+    public async Task No_query_is_lost_while_the_helper_binary_is_replaced()
     {
         await Launcher("one").EnsureAsync(default);
         using var end = new CancellationTokenSource();
-        var asking = Enumerable.Range(0, 8).Select(i => AskOnAsync(i, end.Token)).ToArray();
-        var calling = CallOnAsync(end.Token);
+        var querying = Enumerable.Range(0, 8).Select(i => QueryLoopAsync(i, end.Token)).ToArray();
+        var calling = CallLoopAsync(end.Token);
 
         var pids = new HashSet<int>();
         foreach (var name in new[] { "two", "three", "four", "five" })
@@ -112,16 +112,16 @@ public sealed class HelperTests : IAsyncDisposable
             pids.Add(HelperRecord.Load(_options.RecordFile)!.Pid);
             var (answers, calls) = (_answers, _calls);
             await Eventually.True("answers of the new one", () =>
-                asking.Append(calling).Any(task => task.IsCompleted) || (_answers > answers + 50 && _calls > calls + 5));
+                querying.Append(calling).Any(task => task.IsCompleted) || (_answers > answers + 50 && _calls > calls + 5));
         }
         await end.CancelAsync();
 
         Assert.That(pids, Has.Count.EqualTo(4));
-        await Task.WhenAll(asking.Append(calling));
+        await Task.WhenAll(querying.Append(calling));
     }
 
     [Test]
-    public async Task One_that_is_there_stays_and_one_that_was_killed_is_started_again()
+    public async Task A_running_helper_is_kept_and_a_killed_one_is_restarted()
     {
         var launcher = Launcher("one");
         await launcher.EnsureAsync(default);
@@ -135,7 +135,7 @@ public sealed class HelperTests : IAsyncDisposable
         await Eventually.True("its end", () => !first.Lives);
         await launcher.EnsureAsync(default);
 
-        Assert.That(await AskAsync("web"), Is.EqualTo("10.0.1.2 600"));
+        Assert.That(await DigAsync("web"), Is.EqualTo("10.0.1.2 600"));
         Assert.That(await PluginAsync(), Does.Contain("NetworkDriver"));
     }
 
@@ -153,7 +153,7 @@ public sealed class HelperTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task It_ends_by_itself_when_the_daemons_directory_is_gone()
+    public async Task The_helper_exits_when_the_daemons_directory_is_removed()
     {
         await Launcher("one").EnsureAsync(default);
         var helper = HelperRecord.Load(_options.RecordFile)!;
@@ -163,7 +163,7 @@ public sealed class HelperTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Why_it_does_not_start_is_said()
+    public async Task A_helper_start_failure_reports_its_reason()
     {
         _options = _options with { Router = "/run/netns/nowhere-at-all" };
         var error = await Assert.ThrowsAsync<NetworkException>(() => Launcher("one").EnsureAsync(default));
@@ -171,7 +171,7 @@ public sealed class HelperTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task It_has_nothing_of_who_started_it()
+    public async Task The_helper_is_fully_detached_from_its_parent()
     {
         await Launcher("one").EnsureAsync(default);
         var pid = HelperRecord.Load(_options.RecordFile)!.Pid;
@@ -182,7 +182,7 @@ public sealed class HelperTests : IAsyncDisposable
         Assert.That(new FileInfo($"/proc/{pid}/cwd").LinkTarget, Is.EqualTo("/"));
     }
 
-    /// <summary>A binary for each name, which runs on the lab's host.</summary>
+    /// <summary>Creates a distinct wrapper binary per name, which runs on the lab's host.</summary>
     private HelperLauncher Launcher(string name)
     {
         var binary = Path.Combine(_directory, name);
@@ -207,33 +207,33 @@ public sealed class HelperTests : IAsyncDisposable
         File.Move(_options.NamesFile + ".new", _options.NamesFile, overwrite: true);
     }
 
-    /// <summary>Asks again and again, each time once; a question without an answer fails the test.</summary>
-    private async Task AskOnAsync(int number, CancellationToken ct)
+    /// <summary>Sends queries in a loop without retries. A query without a response fails the test.</summary>
+    private async Task QueryLoopAsync(int number, CancellationToken ct)
     {
         var name = number % 2 == 0 ? "web" : "example.com";
         for (; !ct.IsCancellationRequested; Interlocked.Increment(ref _answers))
-            Assert.That(await AskAsync(name, isStream: number % 4 > 1), Does.Contain(".0"), $"{name} after {_answers}");
+            Assert.That(await DigAsync(name, isStream: number % 4 > 1), Does.Contain(".0"), $"{name} after {_answers}");
     }
 
-    private async Task CallOnAsync(CancellationToken ct)
+    private async Task CallLoopAsync(CancellationToken ct)
     {
         for (; !ct.IsCancellationRequested; Interlocked.Increment(ref _calls))
             Assert.That(await PluginAsync(), Does.Contain("NetworkDriver"), $"after {_calls}");
     }
 
     /// <returns>the records, or why there are none</returns>
-    private async Task<string> AskAsync(string name, bool isStream = false)
+    private async Task<string> DigAsync(string name, bool isStream = false)
     {
         using var limit = new CancellationTokenSource(Patience);
         using var socket = isStream ? _task.Tcp() : _task.Udp();
         await socket.ConnectAsync(Names, limit.Token);
-        var question = DnsMessages.Ask(name, DnsMessages.A);
+        var query = DnsMessages.Ask(name, DnsMessages.A);
         if (isStream)
         {
-            await DnsStream.WriteAsync(socket, question, limit.Token);
+            await DnsStream.WriteAsync(socket, query, limit.Token);
             return Text((await DnsStream.ReadAsync(socket, limit.Token))!);
         }
-        await socket.SendAsync(question, limit.Token);
+        await socket.SendAsync(query, limit.Token);
         var buffer = new byte[512];
         return Text(buffer[..await socket.ReceiveAsync(buffer, limit.Token)]);
 
@@ -253,7 +253,7 @@ public sealed class HelperTests : IAsyncDisposable
         return await reader.ReadToEndAsync(limit.Token);
     }
 
-    /// <summary>A name server on the host's loopback that knows one address for all names.</summary>
+    /// <summary>Starts a DNS server on the host's loopback that resolves every name to one address.</summary>
     private void Serve(string server, string address)
     {
         var place = new IPEndPoint(IPAddress.Parse(server), 53);
@@ -283,8 +283,8 @@ public sealed class HelperTests : IAsyncDisposable
             while (true)
             {
                 using var connection = await streams.AcceptAsync();
-                if (await DnsStream.ReadAsync(connection, default) is { } question)
-                    await DnsStream.WriteAsync(connection, DnsMessages.Reply(question, 0, address), default);
+                if (await DnsStream.ReadAsync(connection, default) is { } query)
+                    await DnsStream.WriteAsync(connection, DnsMessages.Reply(query, 0, address), default);
             }
         }
     }

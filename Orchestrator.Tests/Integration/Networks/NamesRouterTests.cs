@@ -6,13 +6,13 @@ using Orchestrator.Tests.Support.Networks;
 
 namespace Orchestrator.Tests.Integration.Networks;
 
-/// <summary>Names with the router's own rules between task and helper.</summary>
+/// <summary>DNS through the router's real rules, between a task and the network helper.</summary>
 [NonParallelizable]
 [Category("Lab"), Category("Component")]
 public sealed class NamesRouterTests
 {
     [Test]
-    public async Task A_task_is_answered_by_its_gateway_and_who_asks_the_hosts_name_server_as_well()
+    public async Task The_helper_answers_queries_to_the_gateway_and_to_the_hosts_DNS_server()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
         lab.AddNetwork(1, RouterLab.Network);
@@ -25,17 +25,17 @@ public sealed class NamesRouterTests
         server.Bind(new IPEndPoint(IPAddress.Any, 53));
         _ = AnswerAsync();
 
-        // An engine asks the host's name servers from inside a container that is no task.
+        // For a container that is not a task, the engine queries the host's DNS servers from inside the container.
         var (webAddress, vaultAddress) = (lab.Services["web"].Endpoints[0].Address, lab.Services["vault"].Endpoints[0].Address);
-        foreach (var asked in new[] { "10.0.1.1", "127.0.0.11", RouterLab.Client })
+        foreach (var resolver in new[] { "10.0.1.1", "127.0.0.11", RouterLab.Client })
         {
-            Assert.That(await AskAsync(web.Space, asked, "web"), Is.EqualTo($"{webAddress} 600"), asked);
-            Assert.That(await AskAsync(web.Space, asked, "example.com"), Is.EqualTo("192.0.2.77 60"), asked);
-            Assert.That(await AskAsync(web.Space, asked, "vault"), Is.EqualTo("192.0.2.77 60"), asked);
+            Assert.That(await QueryAsync(web.Space, resolver, "web"), Is.EqualTo($"{webAddress} 600"), resolver);
+            Assert.That(await QueryAsync(web.Space, resolver, "example.com"), Is.EqualTo("192.0.2.77 60"), resolver);
+            Assert.That(await QueryAsync(web.Space, resolver, "vault"), Is.EqualTo("192.0.2.77 60"), resolver);
         }
-        Assert.That(await AskAsync(vault.Space, RouterLab.Client, "vault"), Is.EqualTo($"{vaultAddress} 600"));
-        Assert.That(await AskAsync(vault.Space, RouterLab.Client, "example.com"), Is.EqualTo("reason 5"));
-        Assert.That(await AskAsync(vault.Space, "127.0.0.11", "example.com"), Is.EqualTo("reason 5"));
+        Assert.That(await QueryAsync(vault.Space, RouterLab.Client, "vault"), Is.EqualTo($"{vaultAddress} 600"));
+        Assert.That(await QueryAsync(vault.Space, RouterLab.Client, "example.com"), Is.EqualTo("reason 5"));
+        Assert.That(await QueryAsync(vault.Space, "127.0.0.11", "example.com"), Is.EqualTo("reason 5"));
 
         // The nftables backend of Engine 29 translates the address like this; the others use the same priority.
         await lab.RunAsync($"/proc/{web.Process.Id}/ns/net", "nft", """
@@ -45,7 +45,7 @@ public sealed class NamesRouterTests
                 }
             }
             """);
-        Assert.That(await AskAsync(web.Space, "127.0.0.11", "web"), Is.EqualTo($"{webAddress} 600"));
+        Assert.That(await QueryAsync(web.Space, "127.0.0.11", "web"), Is.EqualTo($"{webAddress} 600"));
         using var limit = new CancellationTokenSource(Eventually.Patience);
         using var stream = web.Space.Tcp();
         await stream.ConnectAsync(IPEndPoint.Parse("127.0.0.11:53"), limit.Token);
@@ -95,14 +95,14 @@ public sealed class NamesRouterTests
                 task.Row.Id.Value, IPAddress.Parse(task.Address),
                 int.Parse(Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget)!, CultureInfo.InvariantCulture)));
             await lab.TellAsync();
-            return await AskAsync(task.Space, "127.0.0.11", "example.com");
+            return await QueryAsync(task.Space, "127.0.0.11", "example.com");
         }
     }
 
-    private static async Task<string> AskAsync(NetworkSpace asker, string server, string name)
+    private static async Task<string> QueryAsync(NetworkSpace source, string server, string name)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(5));
-        using var socket = asker.Udp();
+        using var socket = source.Udp();
         await socket.ConnectAsync(IPEndPoint.Parse($"{server}:53"), limit.Token);
         await socket.SendAsync(DnsMessages.Ask(name, DnsMessages.A), limit.Token);
         var buffer = new byte[512];

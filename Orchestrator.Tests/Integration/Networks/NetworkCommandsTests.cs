@@ -1,8 +1,8 @@
 namespace Orchestrator.Tests.Integration.Networks;
 
 /// <summary>
-/// Networks as a user types them, against a real daemon on a host that can carry none: it has no programs for that, and
-/// a network of its own. So the commands are shown here, and the traffic elsewhere.
+/// Tests the network CLI commands against a real daemon, in its own network namespace and without networking tools.
+/// The host cannot carry overlay traffic; other tests cover that.
 /// </summary>
 [TestFixture(ClientKind.Swarmnet)]
 [TestFixture(ClientKind.Docker)]

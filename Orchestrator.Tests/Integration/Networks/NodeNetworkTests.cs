@@ -42,7 +42,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task A_task_finds_names_from_the_moment_that_it_may_join()
+    public async Task A_task_is_in_the_DNS_table_once_its_network_is_prepared()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
         lab.AddNetwork(1, RouterLab.Network);
@@ -81,7 +81,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task Networks_are_apart_and_internal_ones_reach_nothing_outside()
+    public async Task Networks_are_isolated_and_internal_ones_reach_nothing_outside()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, "one");
@@ -153,7 +153,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task Traffic_goes_on_without_the_daemon_and_through_its_next_start()
+    public async Task Traffic_continues_while_the_daemon_is_down_and_restarts()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -197,7 +197,7 @@ public sealed class NodeNetworkTests
 
         async Task AssertOtherAnswers(string when)
         {
-            // The host goes on sending each second client to the former one.
+            // The stopped host still sends every second client to the former task.
             foreach (var address in new[] { lab.Hosts[0].Address, lab.Hosts[0].Address, lab.Hosts[0].Address6, lab.Hosts[0].Address6 })
                 Assert.That(await RouterLab.AskAsync(lab.ClientSpace, address, 8080), Does.StartWith("web.12 sees"), when);
         }
@@ -259,7 +259,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task Ports_of_one_host_lead_to_its_own_task_at_the_address_that_was_asked_for()
+    public async Task Host_mode_ports_reach_the_local_task_on_the_configured_address()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -283,7 +283,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task A_client_stays_at_its_task_through_every_host_when_the_service_asks_for_it()
+    public async Task Source_affinity_keeps_a_client_on_one_task_through_every_host()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -325,7 +325,7 @@ public sealed class NodeNetworkTests
         host.Network.Publish([new(one.Row.Id, one.Row.Addresses, [own, own with { HostIp = host.Address }])]);
         await lab.TellAsync();
 
-        // Few kernels have sockets for it: what the rules say must do.
+        // Few kernels support SCTP sockets, so the test checks only the rules.
         var rules = await lab.RunAsync(await lab.RouterOfAsync(host), "nft", "list", "table", "inet", "sn");
         Assert.That(rules, Does.Match(@"chain pub_sctp_8080 \{\s+.*sctp dnat ip to .*10\.0\.1\.11 \. 80")
             .And.Match(@"chain pub_sctp_8081 \{\s+.*sctp dnat ip to jhash ip saddr .*10\.0\.1\.13 \. 80")
@@ -335,7 +335,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task A_packet_that_comes_late_ends_no_connection()
+    public async Task A_late_packet_does_not_reset_a_connection()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -348,14 +348,14 @@ public sealed class NodeNetworkTests
         await published.ConnectAsync(IPAddress.Parse(lab.Hosts[0].Address), 8080);
         await inside.ConnectAsync(IPAddress.Parse(lab.Services["web"].Endpoints[0].Address), 80);
 
-        await lab.SpoilOneAsync(lab.Fabric, "forward", "tcp dport 8080");
+        await lab.CorruptOneAsync(lab.Fabric, "forward", "tcp dport 8080");
         Assert.That(await RouterLab.SayAsync(published), Is.EqualTo("web.12 sees 192.0.2.10"));
-        await lab.SpoilOneAsync($"/proc/{web.Process.Id}/ns/net", "output", "tcp sport 80");
+        await lab.CorruptOneAsync($"/proc/{web.Process.Id}/ns/net", "output", "tcp sport 80");
         Assert.That(await RouterLab.SayAsync(inside), Is.EqualTo($"web.12 sees {client.Address}"));
     }
 
     [Test]
-    public async Task Connections_outlive_another_way_to_the_other_hosts()
+    public async Task Connections_survive_an_MTU_change_of_the_host()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -368,17 +368,17 @@ public sealed class NodeNetworkTests
 
         await lab.RunAsync(lab.Hosts[0].Path, "ip", "link", "set", "eth0", "mtu", "1400");
         await RouterLab.RestartAsync(lab.Hosts[0], static settings => settings);
-        var told = lab.TellAsync();
+        var applying = lab.TellAsync();
         do
             Assert.That(await RouterLab.SayAsync(connection), Is.EqualTo($"web.12 sees {client.Address}"));
-        while (!told.IsCompleted);
-        await told;
+        while (!applying.IsCompleted);
+        await applying;
         Assert.That(
             await lab.RunAsync(await lab.RouterOfAsync(lab.Hosts[0]), "ip", "link", "show", "vx0"), Does.Contain("mtu 1350"));
     }
 
     [Test]
-    public async Task Connections_do_not_notice_what_comes_and_goes_beside_them()
+    public async Task Connections_are_unaffected_by_changes_to_other_networks_and_services()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -438,7 +438,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task A_disk_that_takes_nothing_costs_new_tasks_their_start_and_nobody_else_anything()
+    public async Task An_unwritable_disk_fails_new_tasks_but_does_not_affect_running_ones()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
         lab.AddNetwork(1, RouterLab.Network);
@@ -504,7 +504,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task Rules_of_a_network_go_when_nobody_is_on_it_any_more()
+    public async Task The_rules_of_an_unused_network_are_removed()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
         lab.AddNetwork(1, RouterLab.Network);
@@ -530,7 +530,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task A_port_that_a_program_has_stays_with_it_until_it_ends()
+    public async Task A_port_bound_by_another_program_is_published_only_after_its_release()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -552,7 +552,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task Nothing_is_made_before_it_is_needed_and_nothing_is_left_afterwards()
+    public async Task Host_networking_is_set_up_lazily_and_removed_completely()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
         var host = lab.Hosts[0];
@@ -573,7 +573,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task Traffic_is_encrypted_between_two_hosts_that_can_and_in_the_open_to_others()
+    public async Task Traffic_is_encrypted_between_WireGuard_hosts_and_unencrypted_to_others()
     {
         const string program = "/usr/bin/wireguard-go";
         if (!File.Exists(program) || Tests.Support.Harness.Programs.Find("wg") is null)
@@ -611,7 +611,7 @@ public sealed class NodeNetworkTests
         await AssertAnswer(one.Space, three.Address, 80, $"web.13 sees {one.Address}");
         await AssertAnswer(three.Space, two.Address, 80, $"web.12 sees {three.Address}");
 
-        // What comes out of the tunnel comes in once more.
+        // Decapsulated tunnel packets pass through the INPUT chain again.
         await lab.RunAsync(lab.Hosts[1].Path, "sh", "-c", "iptables -A INPUT -p udp --dport 4789 -j ACCEPT; iptables -P INPUT DROP");
         await RouterLab.RestartAsync(lab.Hosts[1], static settings => settings);
         await lab.TellAsync();
@@ -656,7 +656,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task What_others_remove_from_the_host_comes_back()
+    public async Task Externally_removed_rules_and_settings_are_restored()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 1);
         lab.AddNetwork(1, RouterLab.Network);
@@ -716,7 +716,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task A_host_that_starts_without_managers_carries_what_they_said_last()
+    public async Task A_host_that_starts_without_managers_applies_its_saved_view()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 2);
         lab.AddNetwork(1, RouterLab.Network);
@@ -756,7 +756,7 @@ public sealed class NodeNetworkTests
     }
 
     [Test]
-    public async Task A_host_finds_out_what_is_in_the_way_of_its_tasks()
+    public async Task The_connectivity_check_detects_low_MTU_blocked_ports_and_missing_rules()
     {
         await using var lab = await RouterLab.CreateAsync(hosts: 3);
         lab.AddNetwork(1, RouterLab.Network);

@@ -68,16 +68,16 @@ internal sealed class OverlayDemoTests
     /// <summary>Links, routes, rules and namespaces of all hosts.</summary>
     private async Task<string> TracesAsync()
     {
-        const string look = "ip -br link | cut -d' ' -f1; ip route; ip -6 route; ip rule; ip netns; nft list tables; iptables -S;"
+        const string dump = "ip -br link | cut -d' ' -f1; ip route; ip -6 route; ip rule; ip netns; nft list tables; iptables -S;"
             + "ip6tables -S; sysctl net.ipv4.ip_forward; docker network ls --format '{{.Name}}'; pgrep -fa 'network-helper' | grep -F \"$DATA\"; true";
         var seen = await Task.WhenAll(Enumerable.Range(1, Hosts).Select(host => _lab.RunAsync(
-            host, "env", $"DOCKER_HOST=unix://{_lab.Socket(host)}", $"DATA={_daemons[host - 1].DataDirectory}", "sh", "-c", look)));
+            host, "env", $"DOCKER_HOST=unix://{_lab.Socket(host)}", $"DATA={_daemons[host - 1].DataDirectory}", "sh", "-c", dump)));
         return string.Join("\n---\n", seen.Select(result => result.Succeeded()));
     }
 
     private async Task<string> TypeAsync(int host, string line) => (await RunAsync(host, line)).Succeeded();
 
-    /// <summary>As a user of that host whose client talks to our daemon.</summary>
+    /// <summary>Runs a shell command on that host, with both CLIs pointed at its swarmnet daemon.</summary>
     private Task<ProgramResult> RunAsync(int host, string line)
     {
         var socket = $"unix://{_daemons[host - 1].Socket}";

@@ -4,13 +4,13 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Tests.Integration.Networks;
 
-/// <summary>Clients of published services while tasks, daemons, engines, hosts and firewalls come and go.</summary>
+/// <summary>Traffic to published services while tasks, daemons, engines, hosts and firewalls fail or change.</summary>
 [Category("Lab"), Category("Quiet")]
 [NonParallelizable]
 internal sealed partial class OverlayLossTests
 {
     private const int Port = 8080;
-    private static readonly TimeSpan FirewallPatience = TimeSpan.FromSeconds(35);
+    private static readonly TimeSpan FirewallTimeout = TimeSpan.FromSeconds(35);
 
     private LabCluster _cluster = null!;
 
@@ -78,14 +78,14 @@ internal sealed partial class OverlayLossTests
         using var client = Lab.Client.Udp();
         var each = TimeSpan.FromMilliseconds(200);
         var before = await Eventually.Get("an answer", () => UdpEcho.AskAsync(client, Lab.At(1, Port), each), seen => seen is not null);
-        var asked = before!.Split(' ')[0];
-        Assert.That(await UdpEcho.AskAsync(client, Lab.At(1, Port), each), Does.StartWith(asked), "a flow stays at its task");
-        var host = await HostOfAsync(tasks[asked == "first" ? 0 : 1]);
+        var owner = before!.Split(' ')[0];
+        Assert.That(await UdpEcho.AskAsync(client, Lab.At(1, Port), each), Does.StartWith(owner), "a flow stays at its task");
+        var host = await HostOfAsync(tasks[owner == "first" ? 0 : 1]);
         (await _cluster.Manager.SwarmnetAsync("node", "update", "--availability", "drain", "--deadline", "0s",
             $"host{host}")).Succeeded();
         var start = Stopwatch.GetTimestamp();
         await Eventually.Get("an answer of the other task", () => UdpEcho.AskAsync(client, Lab.At(1, Port), each),
-            seen => seen is not null && !seen.StartsWith(asked, StringComparison.Ordinal));
+            seen => seen is not null && !seen.StartsWith(owner, StringComparison.Ordinal));
         var took = Stopwatch.GetElapsedTime(start);
         (await _cluster.Manager.SwarmnetAsync("node", "update", "--availability", "active", $"host{host}")).Succeeded();
         Assert.That(took, Is.LessThan(TimeSpan.FromSeconds(3)));
@@ -111,7 +111,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
-    public async Task Without_any_daemon_connections_names_ports_and_the_engines_go_on()
+    public async Task Connections_DNS_ports_and_engines_keep_working_while_all_daemons_are_down()
     {
         await WebAsync("web", 3, "--replicas-max-per-node", "1");
         await WebAsync("spare", 1, "--constraint", "node.hostname==host2", "--publish-none");
@@ -146,7 +146,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
-    public async Task An_engine_that_restarts_leaves_nothing_over_and_with_live_restore_nobody_notices()
+    public async Task An_engine_restart_leaks_nothing_and_with_live_restore_loses_no_request()
     {
         await WebAsync("web", 3, "--replicas-max-per-node", "1", "--restart-delay", "500ms");
         await Lab.StopEngine(2);
@@ -165,7 +165,7 @@ internal sealed partial class OverlayLossTests
     }
 
     [Test]
-    public async Task A_host_that_restarts_has_its_networks_again_and_nothing_of_before()
+    public async Task A_rebooted_host_restores_its_networks_without_leftovers()
     {
         await WebAsync("web", 3, "--replicas-max-per-node", "1", "--restart-delay", "500ms");
         await Lab.Reboot(3);
@@ -179,7 +179,7 @@ internal sealed partial class OverlayLossTests
 
     [Test]
     [Category("Long")]
-    public async Task Other_peoples_firewalls_are_lived_with_and_flushed_rules_come_back()
+    public async Task A_strict_host_firewall_is_tolerated_and_flushed_rules_are_restored()
     {
         await WebAsync("web", 3, "--replicas-max-per-node", "1");
         const string strict = """
@@ -201,7 +201,7 @@ internal sealed partial class OverlayLossTests
         for (var i = 0; i < 6; i++)
             Assert.That((await Lab.InTaskAsync(task.Pid, "curl", "-sSm4", "http://web/")).Succeeded(), Does.StartWith("web."));
         await Eventually.Get("the rules of host3", () => Lab.Client.AskAsync(Lab.Address(3), Port),
-            answer => answer.Contains(" answers ", StringComparison.Ordinal), FirewallPatience - Stopwatch.GetElapsedTime(start));
+            answer => answer.Contains(" answers ", StringComparison.Ordinal), FirewallTimeout - Stopwatch.GetElapsedTime(start));
         await AnswersAsync(1, 2, 3);
     }
 
@@ -218,7 +218,7 @@ internal sealed partial class OverlayLossTests
             Assert.That(await Lab.Host(from).AskAsync(Lab.Address((from % 3) + 1), Port), Does.Contain(" answers "), $"from host{from}");
     }
 
-    /// <summary>It is running when it answers.</summary>
+    /// <summary>Creates a web service whose tasks count as running once their health check passes.</summary>
     private async Task WebAsync(string name, int replicas, params string[] flags)
     {
         string[] port = flags.Contains("--publish-none") ? [] : ["--publish", $"{Port}:80"];
@@ -243,7 +243,7 @@ internal sealed partial class OverlayLossTests
         return int.Parse(name["host".Length..], null);
     }
 
-    /// <summary>Says a little now and then, as a client that waits for news does.</summary>
+    /// <summary>Sends a byte periodically until the connection fails, and returns the error.</summary>
     private static async Task<SocketError> EndOfAsync(Socket client)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));

@@ -2,19 +2,19 @@ using System.Net;
 
 namespace Orchestrator.Tests.Integration.Networks;
 
-/// <summary>Services with networks, made and read as users do, and what is asked of them.</summary>
+/// <summary>Helpers that create, inspect and send requests to services on overlay networks.</summary>
 internal static class OverlayReadings
 {
     public static readonly TimeSpan Short = TimeSpan.FromSeconds(4);
 
     /// <summary>
-    /// A web server at port 80 that says which task answers whom; with containers the image of the demo, else a program.
+    /// Creates a web server on port 80 that responds with its task name and the client's address.
     /// </summary>
-    /// <param name="flags">of <c>service create</c></param>
+    /// <param name="flags">flags for <c>service create</c></param>
     public static Task CreateWebAsync(this LabCluster cluster, string name, params string[] flags) => cluster.CreateAsync(
         name, flags, cluster.Runtime == "docker" ? ["nginx:latest"] : ["busybox", "httpd", "-f", "-p", "80", "-h", cluster.Lab.Pages]);
 
-    /// <summary>The same with room for many who come at once, from this host's files.</summary>
+    /// <summary>Creates a web server for many concurrent clients, run from this host's files.</summary>
     public static Task CreateBusyWebAsync(this LabCluster cluster, string name, params string[] flags) => cluster.CreateAsync(
         name, [.. flags, "--mount", "type=bind,source=/,target=/host,readonly"],
         ["nginx:latest", "chroot", "/host", "/usr/bin/python3",
@@ -24,7 +24,7 @@ internal static class OverlayReadings
         (await cluster.RunAsync(["service", "create", "-d", "--name", name, "--env", "WHO={{.Task.Name}}",
             "--stop-grace-period", "2s", .. flags, .. command])).Succeeded();
 
-    /// <summary>The IPv4 address that the service's name stands for on that network.</summary>
+    /// <summary>The service's virtual IPv4 address on that network.</summary>
     public static async Task<string> VirtualAddressAsync(this LabCluster cluster, string service, string network)
     {
         var id = (string)(await cluster.Api.ReadAsync($"/networks/{network}"))["Id"]!;
@@ -46,7 +46,7 @@ internal static class OverlayReadings
 
     public static NetworkSpace Network(this TaskReading task) => NetworkSpace.OfProcess(task.Pid);
 
-    /// <summary>What a web server says, or what is in its way.</summary>
+    /// <summary>Returns the web server's response, or the error.</summary>
     public static async Task<string> AskAsync(this NetworkSpace from, string address, int port = 80, string path = "/")
     {
         using var client = from.Http(Short);
@@ -61,11 +61,11 @@ internal static class OverlayReadings
         }
     }
 
-    /// <summary>Until a web server answers there: its task may run some moments before it listens.</summary>
+    /// <summary>Waits until the web server responds. A task may be running shortly before it listens.</summary>
     public static Task<string> WaitAnswerAsync(this NetworkSpace from, string address, int port = 80) => Eventually.Get(
         $"an answer at {address} port {port}", () => from.AskAsync(address, port), answer => answer.Contains(" answers "));
 
-    /// <summary>IPv4 addresses that a program in the task gets for a name, in order.</summary>
+    /// <summary>Resolves a name inside the task and returns the sorted addresses (IPv4 by default).</summary>
     public static async Task<ImmutableArray<string>> LookUpAsync(
         this LabCluster cluster, TaskReading task, string name, string kind = "ahostsv4")
     {

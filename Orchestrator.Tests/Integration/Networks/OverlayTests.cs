@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Tests.Integration.Networks;
 
-/// <summary>What services find of each other and clients of them, on three hosts, with containers and with processes.</summary>
+/// <summary>Service discovery and the routing mesh on three hosts, with containers and with processes.</summary>
 [TestFixture("docker")]
 [TestFixture("process")]
 [Category("Lab")]
@@ -20,8 +20,8 @@ internal sealed class OverlayTests(string runtime)
     private Lab Lab => _cluster.Lab;
 
     /// <summary>
-    /// shop, store, list (names only) and one task of everybody are on a; store2 on b, which has IPv6; inner on an internal
-    /// one.
+    /// The services asker, shop, list (DNS round-robin) and near are on network a. Service store is on b, which has
+    /// IPv6. Service inner is on an internal network, and service every is on all three.
     /// </summary>
     [OneTimeSetUp]
     public async Task UpAsync()
@@ -84,7 +84,7 @@ internal sealed class OverlayTests(string runtime)
     }
 
     [Test]
-    public async Task Without_a_virtual_address_a_name_stands_for_the_tasks()
+    public async Task A_dnsrr_service_name_resolves_to_the_task_addresses()
     {
         var addresses = _tasks["list"].Select(task => task.AddressesOn("a")[0]).Order(StringComparer.Ordinal);
         Assert.That(await LookUpAsync("asker", "list"), Is.EqualTo(addresses));
@@ -119,7 +119,7 @@ internal sealed class OverlayTests(string runtime)
     }
 
     [Test]
-    public async Task A_published_port_is_open_on_every_host_and_the_task_sees_who_asks([Values(1, 2, 3)] int host)
+    public async Task A_published_port_is_open_on_every_host_and_preserves_the_client_address([Values(1, 2, 3)] int host)
     {
         Assert.That(await Lab.Client.AskAsync(Lab.Address(host), 8602), Does.EndWith($"answers [::ffff:{Client4}]"));
         Assert.That(await Lab.Client.AskAsync(Lab.Address6(host), 8602), Does.EndWith($"answers [{Client6}]"));
@@ -128,7 +128,7 @@ internal sealed class OverlayTests(string runtime)
     }
 
     [Test]
-    public async Task Datagrams_come_through_every_host_from_who_sent_them([Values(1, 2, 3)] int host)
+    public async Task Datagrams_keep_their_source_address_through_every_host([Values(1, 2, 3)] int host)
     {
         using var client = Lab.Client.Udp();
         Assert.That(await UdpEcho.AskAsync(client, Lab.At(host, 8602), OverlayReadings.Short),
@@ -223,18 +223,18 @@ internal sealed class OverlayTests(string runtime)
     }
 
     [Test]
-    public async Task What_no_service_is_called_is_asked_of_the_hosts_own_name_servers()
+    public async Task Unknown_names_are_forwarded_to_the_hosts_DNS_servers()
     {
         Assert.That(await LookUpAsync("asker", "client.lab.test"), Does.Contain(Client4));
         Assert.That(await LookUpAsync("inner", "client.lab.test"), Is.Empty, "names can carry data out");
     }
 
     [Test]
-    public async Task What_does_not_answer_its_probe_gets_no_connections_until_it_does_or_is_replaced()
+    public async Task A_task_that_fails_its_probe_gets_no_connections_until_it_recovers_or_is_replaced()
     {
         string[] often = ["-interval", "300ms", "-timeout", "3s", "-retries", "2"];
-        string[] Ask(string question) =>
-            [$"--{question}-http", ":80/", .. often.Select((word, at) => at % 2 == 0 ? $"--{question}{word}" : word)];
+        string[] Ask(string probe) =>
+            [$"--{probe}-http", ":80/", .. often.Select((word, at) => at % 2 == 0 ? $"--{probe}{word}" : word)];
         await _cluster.CreateWebAsync(
             "probed", ["--replicas", "2", "--update-monitor", "1s", "--publish", "8607:80", .. Ask("ready")]);
         var tasks = await _cluster.Api.WaitRunningAsync("probed", 2);
@@ -262,7 +262,7 @@ internal sealed class OverlayTests(string runtime)
             Programs.Kill(process, signal);
     }
 
-    /// <summary>Each of them, and no others.</summary>
+    /// <summary>Waits until exactly these tasks serve requests.</summary>
     private async Task AnsweredByAsync(params TaskReading[] tasks) => await Eventually.Get(
         "answers of " + string.Join(", ", tasks.Select(task => task.NameOf("probed"))),
         () => Task.WhenAll(Enumerable.Range(0, 12).Select(at => Lab.Client.AskAsync(Lab.Address((at % 3) + 1), 8607))),

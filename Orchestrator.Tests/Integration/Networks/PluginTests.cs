@@ -10,7 +10,7 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.Tests.Integration.Networks;
 
-/// <summary>The engine's calls over a real socket, with a router's namespace behind it.</summary>
+/// <summary>The engine's network plugin calls over a real socket, backed by a router namespace.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Lab"), Category("Component")]
 public sealed class PluginTests : IAsyncDisposable
@@ -93,7 +93,7 @@ public sealed class PluginTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task Only_one_network_leads_outside()
+    public async Task Only_one_network_provides_the_default_gateway()
     {
         await CallAsync("/NetworkDriver.CreateEndpoint", Create(Attach.Replace("gate@1", "gate@0")));
         var answer = await CallAsync("/NetworkDriver.Join", Named());
@@ -122,7 +122,7 @@ public sealed class PluginTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task What_people_wrote_stays_text()
+    public async Task Shell_syntax_in_an_attachment_is_treated_as_text()
     {
         const string evil = "gate@1 addr@10.0.1.5 \"; reboot\n";
         Assert.That(ErrorOf(await CallAsync("/NetworkDriver.CreateEndpoint", Create(evil))), Does.Contain(evil));
@@ -136,7 +136,7 @@ public sealed class PluginTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task What_may_pass_by_itself_is_said_to()
+    public async Task A_transient_error_is_marked_as_retryable()
     {
         await CallAsync("/NetworkDriver.CreateEndpoint", Create(Attach.Replace("net@1", "net@9")));
         Assert.That(ErrorOf(await CallAsync("/NetworkDriver.CreateEndpoint", Create(Attach.Replace("net@1", "net@9")))),
@@ -146,20 +146,20 @@ public sealed class PluginTests : IAsyncDisposable
     [Test]
     public async Task A_container_that_is_no_task_gets_an_address_from_the_daemon()
     {
-        var questions = new List<string>();
-        using var daemon = Daemon(questions, new GuestAnswer(Attach.Replace("10.0.1.5", "10.0.1.8")));
+        var requests = new List<string>();
+        using var daemon = Daemon(requests, new GuestAnswer(Attach.Replace("10.0.1.5", "10.0.1.8")));
         Assert.That(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null)), Is.EqualTo(
             """{"Interface":{"Address":"10.0.1.8/32","MacAddress":"02:42:0a:00:01:08"}}"""));
         await CallAsync("/NetworkDriver.DeleteEndpoint", Named());
         await _work.IdleAsync(default);
-        Assert.That(questions, Is.EqualTo(new[]
+        Assert.That(requests, Is.EqualTo(new[]
         {
             $$"""{"Join":"{{Endpoint}}","Leave":"","Network":"n1"}""", $$"""{"Join":"","Leave":"{{Endpoint}}","Network":""}""",
         }));
     }
 
     [Test]
-    public async Task A_container_that_may_not_join_is_told_why()
+    public async Task Joining_a_non_attachable_network_fails_with_the_reason()
     {
         using var daemon = Daemon([], new GuestAnswer(Error: GuestAnswer.NotAttachable));
         Assert.That(ErrorOf(await CallAsync("/NetworkDriver.CreateEndpoint", Create(null))),
@@ -238,8 +238,8 @@ public sealed class PluginTests : IAsyncDisposable
             await server.RunAsync(listener, _end.Token);
     }
 
-    /// <summary>Answers the helper's questions as a daemon does.</summary>
-    private Socket Daemon(List<string> questions, GuestAnswer answer)
+    /// <summary>A fake daemon that responds to the helper's requests.</summary>
+    private Socket Daemon(List<string> requests, GuestAnswer answer)
     {
         var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         listener.Bind(new UnixDomainSocketEndPoint(Path.Combine(_directory, "attach.sock")));
@@ -253,7 +253,7 @@ public sealed class PluginTests : IAsyncDisposable
             {
                 using var stream = new NetworkStream(await listener.AcceptAsync(), ownsSocket: true);
                 using var reader = new StreamReader(stream);
-                questions.Add((await reader.ReadLineAsync())!);
+                requests.Add((await reader.ReadLineAsync())!);
                 await stream.WriteAsync(
                     Encoding.UTF8.GetBytes(JsonSerializer.Serialize(answer, GuestJson.Default.GuestAnswer) + "\n"));
             }
@@ -281,7 +281,7 @@ public sealed class PluginTests : IAsyncDisposable
 
     private static string? ErrorOf(string answer) => JsonNode.Parse(answer)!["Err"]?.GetValue<string>();
 
-    private Task WriteNamesAsync(string asker) => WriteNamesAsync(new DnsTable { Askers = { [asker] = [1] } });
+    private Task WriteNamesAsync(string client) => WriteNamesAsync(new DnsTable { Askers = { [client] = [1] } });
 
     private Task WriteNamesAsync(DnsTable table)
     {

@@ -36,9 +36,9 @@ internal sealed class ExclusiveTests
         Assert.That(worker.TaskProcesses(), Is.Empty);
 
         await lab.Heal(2);
-        var told = await Eventually.Get("the end of the first task", () => manager.Api.TasksAsync("only"),
+        var seen = await Eventually.Get("the end of the first task", () => manager.Api.TasksAsync("only"),
             tasks => tasks.Any(task => task.Id == first.Id && task.State == "orphaned"));
-        Assert.That(told.Single(task => task.Id == first.Id).Error, Does.StartWith("stopped by its node: no manager was reachable"));
+        Assert.That(seen.Single(task => task.Id == first.Id).Error, Does.StartWith("stopped by its node: no manager was reachable"));
         Assert.That((await manager.Api.WaitRunningAsync("only", 1))[0].Id, Is.EqualTo(second.Id));
     }
 

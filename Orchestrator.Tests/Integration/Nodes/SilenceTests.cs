@@ -2,8 +2,8 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Integration.Nodes;
 
-/// <summary>A manager and a worker of a cluster as it is made, which notices a lost host in three seconds: alone on the
-/// machine, since it is about time.</summary>
+/// <summary>A manager and a worker with the default heartbeat timeout of three seconds. The tests run alone on the
+/// machine because they depend on timing.</summary>
 [NonParallelizable]
 [Category("Quiet")]
 internal sealed class SilenceTests
@@ -38,7 +38,7 @@ internal sealed class SilenceTests
     }
 
     [Test]
-    public async Task A_manager_that_stood_still_takes_nobody_for_lost()
+    public async Task A_stalled_manager_marks_no_node_as_down()
     {
         Programs.Kill(_manager.Pid, "STOP");
         await PassedAsync(DownAfter * 3);
@@ -55,12 +55,12 @@ internal sealed class SilenceTests
     [TestCase("KILL")]
     public async Task A_daemon_that_starts_again_keeps_its_tasks(string signal)
     {
-        var away = PassedAsync(DownAfter * 1.2);
+        var downtime = PassedAsync(DownAfter * 1.2);
         Programs.Kill(_worker.Pid, signal);
         await _worker.ExitCodeAsync();
         var node = await WorkerAsync("unknown");
         Assert.That((string?)node["Status"]!["Message"], Is.EqualTo("its daemon has stopped"));
-        await away;
+        await downtime;
         await _worker.StartAgainAsync();
 
         await WorkerAsync("ready");
@@ -68,7 +68,7 @@ internal sealed class SilenceTests
     }
 
     [Test]
-    public async Task A_host_that_says_nothing_is_suspect_then_lost_and_ready_when_it_is_back()
+    public async Task A_node_without_heartbeats_becomes_unknown_then_down_and_ready_on_its_return()
     {
         var start = TimeProvider.System.GetTimestamp();
         Programs.Kill(_worker.Pid, "STOP");

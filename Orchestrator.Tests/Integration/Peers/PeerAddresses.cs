@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Integration.Peers;
 /// <summary>Where members of other products' groups listen.</summary>
 internal static class PeerAddresses
 {
-    /// <summary>Ports at which nobody listened just now.</summary>
+    /// <summary>Ports that were free at the time of the call.</summary>
     public static int[] FreePorts(IPAddress address, int count)
     {
         var listeners = Enumerable.Range(0, count).Select(_ => new TcpListener(address, 0)).ToArray();

@@ -2,21 +2,21 @@ using Orchestrator.Tests.Integration.Chaos;
 
 namespace Orchestrator.Tests.Integration.Peers;
 
-/// <summary>What a member showed after the last write of a round.</summary>
-/// <param name="Text">all of it; the same everywhere when members agree</param>
+/// <summary>A member's state after the last write of a round.</summary>
+/// <param name="Text">the whole response; identical on members that agree</param>
 internal sealed record PeerReading(string Text, ImmutableHashSet<string> Keys);
 
-/// <summary>What became of a group in one round.</summary>
-/// <param name="Lost">what does not fit to what the clients were told, by member</param>
-/// <param name="Differs">members show different states</param>
-/// <param name="Absence">why there is nothing to judge: the group, or a member of it, did not come back</param>
+/// <summary>The result of one round.</summary>
+/// <param name="Lost">mismatches with the write outcomes that clients received, by member</param>
+/// <param name="Differs">the members' states differ</param>
+/// <param name="Absence">why no verdict is possible: the group or a member did not recover</param>
 internal sealed record PeerVerdict(ImmutableArray<string> Lost, bool Differs, string? Absence)
 {
     private const int Examples = 3;
 
     public bool IsClean => Lost.IsEmpty && !Differs && Absence is null;
 
-    /// <param name="members">null: gave no answer</param>
+    /// <param name="members">null for a member that did not respond</param>
     public static PeerVerdict Of(History history, IReadOnlyCollection<PeerReading?> members)
     {
         var shown = members.OfType<PeerReading>().ToArray();

@@ -2,7 +2,7 @@ using Orchestrator.Tests.Integration.Chaos;
 
 namespace Orchestrator.Tests.Integration.Peers;
 
-/// <summary>The judge of other products notices what it is there for, and nothing else.</summary>
+/// <summary>The consistency checker for other products detects real anomalies and no false ones.</summary>
 [Category("Smoke")]
 internal sealed class PeerVerdictTests
 {
@@ -24,7 +24,7 @@ internal sealed class PeerVerdictTests
 
     [TestCase("peer-1 peer-2")]
     [TestCase("peer-1 peer-2 peer-3")]
-    public void What_was_acknowledged_is_enough_and_what_is_unknown_may_be_there(string keys) =>
+    public void Acknowledged_writes_suffice_and_writes_of_unknown_outcome_may_exist(string keys) =>
         Assert.That(Judge(keys, keys, keys), Has.Property("IsClean").True);
 
     [Test]
@@ -44,14 +44,14 @@ internal sealed class PeerVerdictTests
     }
 
     [Test]
-    public void States_that_differ_in_what_nobody_was_promised_are_noticed()
+    public void States_that_differ_in_unacknowledged_writes_are_detected()
     {
         var verdict = Judge("peer-1 peer-2 peer-3", "peer-1 peer-2", "peer-1 peer-2");
         Assert.That(verdict, Has.Property("Differs").True.And.Property("Lost").Empty.And.Property("IsClean").False);
     }
 
     [Test]
-    public void A_member_that_is_gone_is_its_own_kind()
+    public void An_unresponsive_member_is_reported_separately()
     {
         var verdict = Judge("peer-1 peer-2", "peer-1 peer-2", null);
         Assert.That(verdict.Absence, Is.EqualTo("1 of 3 members do not answer"));

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Raft;
 
-/// <summary>A real process is killed again and again while clients write: what was acknowledged is there.</summary>
+/// <summary>Acknowledged writes survive repeated kills of a real daemon under write load.</summary>
 [Category("Smoke")]
 internal sealed class DurabilityTests
 {
@@ -10,19 +10,19 @@ internal sealed class DurabilityTests
     /// <summary>Two daemons side by side, each with half of the kills: most of the time goes into starting them.</summary>
     [Test]
     public Task Repeated_kills_lose_no_acknowledged_service_and_leave_none_half_made() =>
-        Task.WhenAll(KillAgainAndAgainAsync(seed: 1), KillAgainAndAgainAsync(seed: 2));
+        Task.WhenAll(KillRepeatedlyAsync(seed: 1), KillRepeatedlyAsync(seed: 2));
 
-    private static async Task KillAgainAndAgainAsync(int seed)
+    private static async Task KillRepeatedlyAsync(int seed)
     {
         await using var daemon = await DaemonProcess.StartAsync();
         await daemon.InitAsync();
         var ledger = new Ledger();
-        var chance = new Random(seed);
+        var random = new Random(seed);
         var acknowledged = 0;
         for (var kill = 1; kill <= Kills / 2; kill++)
         {
             var clients = Enumerable.Range(0, Clients).Select(client => WriteAsync(daemon.Api, ledger, kill, client)).ToArray();
-            await ledger.ReachAsync(chance.Next(1, 12)); // somewhere in the middle of others
+            await ledger.ReachAsync(random.Next(1, 12)); // while other writes are in flight
             await daemon.Kill9Async();
             await Task.WhenAll(clients);
             await daemon.StartAgainAsync();
@@ -54,11 +54,11 @@ internal sealed class DurabilityTests
         }
         catch (HttpRequestException)
         {
-            // The kill.
+            // The daemon was killed.
         }
     }
 
-    /// <summary>What every round leaves is checked, and removed now and then, so that rounds stay as quick as the first.</summary>
+    /// <summary>Checks the services after each round, and removes them periodically to keep rounds fast.</summary>
     private static async Task<int> CheckAsync(ApiSocket api, Ledger ledger, int kill)
     {
         var list = (await api.ReadAsync("/services")).AsArray();
@@ -80,7 +80,7 @@ internal sealed class DurabilityTests
         return acknowledged;
     }
 
-    /// <summary>What the clients know. A name is in one of the sets at most; between them it may be there or not.</summary>
+    /// <summary>Write outcomes. A name must exist, must not exist, or is in neither set and may exist.</summary>
     private sealed class Ledger
     {
         private readonly Lock _gate = new();

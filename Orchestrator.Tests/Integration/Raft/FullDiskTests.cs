@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace Orchestrator.Tests.Integration.Raft;
 
-/// <summary>A data directory that fills up: what was acknowledged stays, what cannot be kept is refused.</summary>
+/// <summary>When the data directory fills up, acknowledged writes survive and new writes are refused.</summary>
 [NonParallelizable]
 internal sealed class FullDiskTests
 {
@@ -19,7 +19,7 @@ internal sealed class FullDiskTests
     }
 
     [Test]
-    public async Task A_full_disk_loses_nothing_and_the_daemon_goes_on_when_there_is_room_again()
+    public async Task A_full_disk_loses_nothing_and_the_daemon_recovers_once_space_is_freed()
     {
         await using var daemon = await DaemonProcess.StartAsync(
             new DaemonSetup { DataDirectory = Path.Combine(_disk!.Path, "data") });
@@ -43,7 +43,7 @@ internal sealed class FullDiskTests
         await daemon.Api.CreateAsync(ServiceSpecs.Service("after", 0, "sleep", "1"));
     }
 
-    /// <summary>Why it went no further: from the answer, or from the log when there was none. Empty: it did not fail.</summary>
+    /// <summary>Returns the error from the response, or the log if there was no response. Empty on success.</summary>
     private static async Task<string> CreateAsync(DaemonProcess daemon, List<string> made, int upTo)
     {
         try

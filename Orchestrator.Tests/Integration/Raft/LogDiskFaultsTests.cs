@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Integration.Raft;
 [Category("Lab"), NonParallelizable]
 public sealed class LogDiskFaultsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private TemporaryDirectory _directory = null!;
 
@@ -63,7 +63,7 @@ public sealed class LogDiskFaultsTests
             finally
             {
                 Run("kill", "-INT", $"{strace.Id}");
-                await strace.WaitForExitAsync().WaitAsync(Patience);
+                await strace.WaitForExitAsync().WaitAsync(WaitTimeout);
             }
         }
         await using var again = await NodeBench.StartAsync(options);
@@ -87,7 +87,7 @@ public sealed class LogDiskFaultsTests
         }
     }
 
-    /// <summary>Attaches strace to this very process; it changes what the kernel answers for one file only.</summary>
+    /// <summary>Attaches strace to the test process and injects the fault for one file only.</summary>
     private static async Task<Process> InjectAsync(string fault, string path)
     {
         var start = new ProcessStartInfo("strace",
@@ -100,14 +100,14 @@ public sealed class LogDiskFaultsTests
         strace.ErrorDataReceived += (_, line) => attached.TrySetResult(line.Data);
         strace.Start();
         strace.BeginErrorReadLine();
-        Assert.That(await attached.Task.WaitAsync(Patience), Does.Contain("attached"), "strace could not attach");
+        Assert.That(await attached.Task.WaitAsync(WaitTimeout), Does.Contain("attached"), "strace could not attach");
         return strace;
     }
 
     private static void Run(string command, params string[] arguments)
     {
         using var process = Process.Start(command, arguments);
-        Assert.That(process.WaitForExit(Patience), Is.True, $"{command} did not end");
+        Assert.That(process.WaitForExit(WaitTimeout), Is.True, $"{command} did not end");
         Assert.That(process.ExitCode, Is.Zero, $"{command} {string.Join(' ', arguments)} failed");
     }
 }

@@ -1,13 +1,13 @@
 namespace Orchestrator.Tests.Integration.Raft;
 
-/// <summary>A disk of its own that is soon full.</summary>
+/// <summary>A small loop-mounted file system that fills up quickly.</summary>
 internal sealed class SmallDisk : IAsyncDisposable
 {
     private SmallDisk(string path) => Path = path;
 
     public string Path { get; }
 
-    /// <summary>What is on it reaches the real disk.</summary>
+    /// <summary>The backing file on the real disk.</summary>
     private string Image => Path + ".img";
 
     private string Ballast => System.IO.Path.Combine(Path, "ballast");
@@ -22,7 +22,7 @@ internal sealed class SmallDisk : IAsyncDisposable
         await using (var image = File.Create(disk.Image))
             image.SetLength(megabytes * 1024L * 1024);
         (await Programs.RunAsync("mkfs.ext4", "-q", "-F", "-m", "0", disk.Image)).Succeeded();
-        // Without delayed allocation whoever writes hears of a full disk at once.
+        // Without delayed allocation, a write to a full disk fails immediately.
         var mounted = await Programs.RunAsync("mount", "-o", "loop,nodelalloc", disk.Image, path);
         if (mounted.ExitCode == 0)
             return disk;
@@ -31,7 +31,7 @@ internal sealed class SmallDisk : IAsyncDisposable
         throw new InvalidOperationException("an ignored test does not go on");
     }
 
-    /// <summary>To the last block.</summary>
+    /// <summary>Fills the disk to the last block.</summary>
     public void Fill()
     {
         using var file = new FileStream(Ballast, FileMode.Create, FileAccess.Write, FileShare.None, 1);

@@ -2,11 +2,11 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Integration.Recovery;
 
-/// <summary>The manager is lost, or its group is: what is left carries on. Real daemons, a manager and a worker.</summary>
+/// <summary>Disaster recovery by restore or forced new cluster, with a real manager and worker.</summary>
 internal sealed class RecoveryTests
 {
-    /// <summary>A lost node is down after twice the grace of a manager that has just started.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
+    /// <summary>A newly started manager marks a lost node as down only after twice its grace period.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(120);
 
     private DaemonProcess _manager = null!;
     private DaemonProcess _worker = null!;
@@ -50,8 +50,8 @@ internal sealed class RecoveryTests
 
         await using var restored = await DaemonProcess.StartAsync(new DaemonSetup { Hostname = "restored" });
         await RefusesAsync(restored);
-        var told = await RestoreAsync(restored, _backup);
-        Assert.That(told.Errors, Does.Contain("with 1 service.").And.Contain("1 former manager is a worker now"), told.ToString());
+        var result = await RestoreAsync(restored, _backup);
+        Assert.That(result.Errors, Does.Contain("with 1 service.").And.Contain("1 former manager is a worker now"), result.ToString());
         await CheckAsync(restored, secret);
         Assert.That(_worker.TaskProcesses(), Is.SupersetOf(kept), "the worker's tasks were not touched");
 
@@ -64,20 +64,20 @@ internal sealed class RecoveryTests
     }
 
     [Test]
-    public async Task A_manager_carries_on_alone_by_force_with_everything_and_its_tasks_notice_nothing()
+    public async Task Force_new_cluster_keeps_the_state_and_the_running_tasks()
     {
         await CreateAsync(4);
         var before = await _manager.Api.WaitRunningAsync("web", 4);
         var refused = await _worker.SwarmnetAsync("init", "--force-new-cluster");
         Assert.That(refused.Errors, Does.Contain("it is a worker"), refused.ToString());
 
-        var told = await _manager.SwarmnetAsync("init", "--force-new-cluster");
-        Assert.That(told.ExitCode, Is.Zero, told.ToString());
-        Assert.That(told.Errors, Does.Contain("as its only manager"));
-        await CarriesOnAsync(before, 5);
+        var result = await _manager.SwarmnetAsync("init", "--force-new-cluster");
+        Assert.That(result.ExitCode, Is.Zero, result.ToString());
+        Assert.That(result.Errors, Does.Contain("as its only manager"));
+        await AssertRecoveredAsync(before, 5);
         await _manager.Kill9Async();
         await _manager.StartAgainAsync();
-        await CarriesOnAsync(before, 6);
+        await AssertRecoveredAsync(before, 6);
     }
 
     [Test]
@@ -97,16 +97,16 @@ internal sealed class RecoveryTests
         Assert.That(gone.Output, Does.StartWith("ERROR  daemon").And.Contain("systemctl start swarmnet"));
     }
 
-    private async Task CarriesOnAsync(ImmutableArray<TaskReading> before, int replicas)
+    private async Task AssertRecoveredAsync(ImmutableArray<TaskReading> before, int replicas)
     {
         await Eventually.Get("a worker that is ready", () => _manager.Api.ReadAsync("/nodes"), nodes => nodes.AsArray().Count == 2
-            && nodes.AsArray().All(node => (string)node!["Status"]!["State"]! == "ready"), Patience);
+            && nodes.AsArray().All(node => (string)node!["Status"]!["State"]! == "ready"), MaxWait);
         (await _manager.Api.UpdateAsync("web", spec => spec["Mode"]!["Replicated"]!["Replicas"] = replicas)).Succeeded();
-        var after = await _manager.Api.WaitRunningAsync("web", replicas, Patience);
+        var after = await _manager.Api.WaitRunningAsync("web", replicas, MaxWait);
         Assert.That(after.Select(task => task.Id), Is.SupersetOf(before.Select(task => task.Id)));
     }
 
-    /// <summary>What cannot be restored leaves nothing, and the next try begins as if there had been none.</summary>
+    /// <summary>Checks that failed restores leave no state that could affect the next attempt.</summary>
     private async Task RefusesAsync(DaemonProcess restored)
     {
         var wrong = Path.Combine(_worker.Scratch, "wrong");
@@ -132,9 +132,9 @@ internal sealed class RecoveryTests
         string[] expected = ["manager worker down", "restored manager ready", "worker worker ready"];
         var nodes = await Eventually.Get("the lost manager down, the others ready", async () =>
             (await restored.Api.ReadAsync("/nodes")).AsArray().ToDictionary(node => (string)node!["ID"]!, node => Describe(node!)),
-            all => all.Values.Order().SequenceEqual(expected), Patience);
+            all => all.Values.Order().SequenceEqual(expected), MaxWait);
         await Eventually.Get("four tasks that run where a node is", () => restored.Api.RunningAsync("web"),
-            running => running.Count(task => !nodes[task.NodeId].EndsWith("down", StringComparison.Ordinal)) == 4, Patience);
+            running => running.Count(task => !nodes[task.NodeId].EndsWith("down", StringComparison.Ordinal)) == 4, MaxWait);
     }
 
     private static string Describe(JsonNode node) =>
@@ -150,7 +150,7 @@ internal sealed class RecoveryTests
     private Task<ProgramResult> BackupAsync(DaemonProcess? from = null) =>
         (from ?? _manager).SwarmnetAsync("backup", "--passphrase-file", _passphrase, from is null ? _backup : _backup + "2");
 
-    /// <summary>At the address that the worker knows.</summary>
+    /// <summary>Restores at the manager address that the worker knows.</summary>
     private Task<ProgramResult> RestoreAsync(DaemonProcess daemon, string file, string? passphrase = null) =>
         daemon.SwarmnetAsync("restore", "--passphrase-file", passphrase ?? _passphrase, "--listen-addr", _address,
             "--advertise-addr", _address, file);

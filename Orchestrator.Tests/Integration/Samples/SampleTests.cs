@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Tests.Integration.Samples;
 
-/// <summary>The samples run as their pages say.</summary>
+/// <summary>The samples run as documented.</summary>
 internal sealed class SampleTests
 {
     private static readonly string Samples = Path.Combine(Programs.RepositoryRoot, "samples");

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Samples;
 
-/// <summary>The stack among the samples, as its page says, on one host without Docker.</summary>
+/// <summary>The sample stack runs as documented, on one host without Docker.</summary>
 [Category("Lab")]
 internal sealed class ShopSampleTests
 {

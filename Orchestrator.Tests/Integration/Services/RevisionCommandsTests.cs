@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Services;
 
-/// <summary>What a service was, what it would become, and the ways on and back, as people type them.</summary>
+/// <summary>The CLI commands for service history, dry runs, canary updates, rollbacks and job runs.</summary>
 internal sealed class RevisionCommandsTests
 {
     private DaemonProcess _daemon = null!;
@@ -22,7 +22,7 @@ internal sealed class RevisionCommandsTests
     }
 
     [Test]
-    public async Task An_update_is_looked_at_made_told_and_taken_back()
+    public async Task An_update_is_previewed_applied_rolled_back_and_listed_in_the_history()
     {
         Assert.That(await ServiceAsync("update", "--dry-run", "--env-add", "V=2", "web"),
             Does.Contain("3 tasks").And.Contain("V=2"));
@@ -42,7 +42,7 @@ internal sealed class RevisionCommandsTests
 
     [TestCase("promote", "V=2 V=2 V=2", "completed")]
     [TestCase("abort", "V=1 V=1 V=1", "rollback_completed")]
-    public async Task An_update_waits_after_its_first_task_for_somebodys_word(string word, string versions, string end)
+    public async Task A_canary_update_pauses_until_it_is_promoted_or_aborted(string word, string versions, string end)
     {
         await ServiceAsync("update", "-d", "--update-canary", "1", "--env-add", "V=2", "web");
         await StateAsync("paused");
@@ -53,7 +53,7 @@ internal sealed class RevisionCommandsTests
     }
 
     [Test]
-    public async Task A_job_runs_again_when_it_is_asked_to_and_tells_its_code()
+    public async Task A_job_reruns_on_request_and_reports_its_exit_code()
     {
         await ServiceAsync("create", "-d", "--name", "job", "--mode", "replicated-job", "--restart-condition", "none",
             "sh", "-c", $"echo x >>'{_daemon.Scratch}/runs'; exit $(($(wc -l <'{_daemon.Scratch}/runs') - 1))");

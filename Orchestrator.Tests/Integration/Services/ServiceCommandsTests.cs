@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Integration.Services;
 
-/// <summary>What scripts build on: commands that wait end, and what they say is so.</summary>
+/// <summary>Guarantees for scripts: commands that wait terminate, and their output is accurate.</summary>
 internal sealed class ServiceCommandsTests
 {
     private DaemonProcess _daemon = null!;
@@ -20,7 +20,7 @@ internal sealed class ServiceCommandsTests
     }
 
     [Test]
-    public async Task Waiting_ends_with_the_last_task_and_tells_how_that_ended()
+    public async Task Waiting_ends_with_the_last_task_and_reports_its_outcome()
     {
         var done = await _daemon.SwarmnetAsync(
             "service", "create", "--name", "ok", "--restart-condition", "none", "sh", "-c", "exit 0");
@@ -45,7 +45,7 @@ internal sealed class ServiceCommandsTests
     }
 
     [Test]
-    public async Task An_update_tells_when_it_is_through()
+    public async Task An_update_command_returns_once_the_update_is_completed()
     {
         (await _daemon.SwarmnetAsync("service", "create", "--quiet", "--name", "u", "sleep", "6000")).Succeeded();
         (await _daemon.SwarmnetAsync("service", "update", "--quiet", "--env-add", "A=1", "u")).Succeeded();
@@ -65,7 +65,7 @@ internal sealed class ServiceCommandsTests
     }
 
     [Test]
-    public async Task An_update_that_gives_more_time_to_stop_gives_it_to_those_that_it_stops()
+    public async Task A_longer_stop_grace_period_applies_to_the_tasks_that_its_update_stops()
     {
         const string Slow = "trap 'sleep 2; echo saved all; exit 0' TERM; echo up; while :; do sleep 0.05; done";
         (await _daemon.SwarmnetAsync(

@@ -4,8 +4,8 @@ using Orchestrator.Tests.Support.Stacks;
 namespace Orchestrator.Tests.Integration.Stacks;
 
 /// <summary>
-/// Files that people deploy, on a cluster with a real engine, compared with what Docker's own swarm made of them:
-/// <c>compose</c> in the folder that <c>SWARMNET_TEST_FILES</c> names.
+/// Deploys real-world Compose files to a cluster with a real engine and compares the results with Docker Swarm's.
+/// The files are under <c>compose</c> in the folder that <c>SWARMNET_TEST_FILES</c> names.
 /// </summary>
 [Category("Lab")]
 internal sealed class ComposeFilesLabTests
@@ -44,10 +44,10 @@ internal sealed class ComposeFilesLabTests
     }
 
     [Test, Category("Long")]
-    public async Task Our_client_makes_the_same_stacks_but_for_what_is_meant()
+    public async Task Our_client_creates_the_same_stacks_except_for_intended_differences()
     {
-        // What the two clients say differs on purpose. Where they agree that a stack can be deployed, or that it cannot,
-        // the script hears docker's words, and goes on to the stack itself.
+        // The two clients' output differs on purpose. If they agree on whether a stack deploys, the wrapper replays
+        // Docker's recorded output, so the script continues by comparing the stack itself.
         var client = Path.Combine(_cluster.Manager.Scratch, "client.py");
         await File.WriteAllTextAsync(client, $"""
             import json, os, shlex, subprocess, sys
@@ -87,7 +87,7 @@ internal sealed class ComposeFilesLabTests
             foreach (var name in some)
                 start.ArgumentList.Add(Path.Combine(PublicStacks.Folder!, name));
             start.Environment["STACK"] = client;
-            start.Environment["WAIT"] = "0"; // all of a stack can be read when it was accepted
+            start.Environment["WAIT"] = "0"; // a stack is fully readable once it is accepted
             var result = await Programs.RunAsync(start);
             var lines = result.Output.TrimEnd().Split('\n');
             Assert.That(lines.LastOrDefault(), Does.EndWith($" of {some.Length}"), result.ToString());
@@ -95,7 +95,7 @@ internal sealed class ComposeFilesLabTests
             foreach (var line in lines.SkipLast(1))
                 if (line.StartsWith("ok ", StringComparison.Ordinal) || line.StartsWith("FAIL ", StringComparison.Ordinal))
                     at = line[5..];
-                else if (line.StartsWith(Indent, StringComparison.Ordinal)) // else a message goes on
+                else if (line.StartsWith(Indent, StringComparison.Ordinal)) // otherwise a message's continuation
                     differences.Add((at, line[Indent.Length..]));
         }
         return [.. differences.Where(found => !found.Line.EndsWith(HostVirtualIp, StringComparison.Ordinal))];

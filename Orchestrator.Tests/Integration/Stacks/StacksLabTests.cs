@@ -149,7 +149,7 @@ internal sealed class StacksLabTests
         return [.. held];
     }
 
-    /// <summary>Neither as it is nor as base64, in whatever position it stands there.</summary>
+    /// <summary>Asserts that the secret appears neither in plain text nor in base64 at any alignment.</summary>
     private async Task SearchAsync(ImmutableArray<string> containers)
     {
         var texts = new[] { "", "x", "xx" }

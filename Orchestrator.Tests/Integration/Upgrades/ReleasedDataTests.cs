@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>What a released version has stored opens, whole, and then has what this version has.</summary>
+/// <summary>Data stored by a released version opens without loss and gains this version's features.</summary>
 [TestFixture(ReleasedVersion.First), TestFixture(ReleasedVersion.Second), TestFixture(ReleasedVersion.Third)]
 [TestFixture(ReleasedVersion.Fourth)]
 internal sealed class ReleasedDataTests(string release)
@@ -75,9 +75,9 @@ internal sealed class ReleasedDataTests(string release)
         await CheckSecretsAsync();
     }
 
-    /// <summary>Managers of both versions side by side hold the same, whoever applies an entry.</summary>
+    /// <summary>Managers of both versions must reach the same state from the same log entries.</summary>
     [Test]
-    public async Task Its_log_gives_the_state_that_it_has_made_of_it_itself()
+    public async Task Replaying_a_released_log_reproduces_its_snapshot()
     {
         await ExtractAsync();
         var node = (string)JsonNode.Parse(await ReadAsync("node.json"))![0]!["ID"]!;
@@ -121,7 +121,7 @@ internal sealed class ReleasedDataTests(string release)
         Assert.That(facts.Succeeded(), Is.EqualTo((await ReadAsync("facts.txt")).Trim()));
     }
 
-    /// <summary>What a data directory has and a backup lacks.</summary>
+    /// <summary>Checks the node-local data, which a data directory contains and a backup does not.</summary>
     private async Task CheckNodeDataAsync()
     {
         var row = (await ReadAsync("volume-row")).Trim();
@@ -139,7 +139,7 @@ internal sealed class ReleasedDataTests(string release)
     {
         foreach (var stored in JsonNode.Parse(await ReadAsync($"{kind}.json"))!.AsArray().Cast<JsonObject>())
         {
-            // These follow the tasks and the events.
+            // These fields change with tasks and events.
             foreach (var changing in (string[])["Containers", "Peers", "Done", "Version"])
                 stored.Remove(changing);
             var path = $"/{kind}/{stored["ID"] ?? stored["Id"]}";
@@ -163,7 +163,7 @@ internal sealed class ReleasedDataTests(string release)
         Assert.That((token.Fits(stored.Digest), stored.LooksOnly, stored.ExpiresAt.Year), Is.EqualTo((true, true, 2027)));
     }
 
-    /// <summary>What was shown and is not any more; more may be there.</summary>
+    /// <summary>Lists recorded values that are now missing or different. Additional fields are allowed.</summary>
     private static IEnumerable<string> Missing(JsonNode expected, JsonNode? shown, string path) => expected switch
     {
         JsonObject parts => parts.SelectMany(part => Missing(part.Value!, shown?[part.Key], $"{path}.{part.Key}")),

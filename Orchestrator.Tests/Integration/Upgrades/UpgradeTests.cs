@@ -4,13 +4,11 @@ using Orchestrator.Tests.Support.Upgrades;
 
 namespace Orchestrator.Tests.Integration.Upgrades;
 
-/// <summary>
-/// A cluster of the released version becomes one of this version, host by host, while clients write. Real daemons of both.
-/// </summary>
+/// <summary>Upgrades real daemons from a released version to this one, host by host, while clients write.</summary>
 [TestFixture(ReleasedVersion.First, Category = "Long"), TestFixture(ReleasedVersion.Second)]
 internal sealed class UpgradeTests(string release)
 {
-    /// <summary>So that whoever was away gets a snapshot, also an older manager from a newer one.</summary>
+    /// <summary>Low enough that a returning manager gets a snapshot, even an older one from a newer leader.</summary>
     private const int SnapshotEntries = 100;
 
     private readonly List<DaemonProcess> _managers = [];
@@ -104,7 +102,7 @@ internal sealed class UpgradeTests(string release)
         return service;
     }
 
-    /// <summary>A host that starts slowly on a busy machine is not lost: its tasks stay where they are.</summary>
+    /// <summary>A host that starts slowly on a busy machine must not be marked down and lose its tasks.</summary>
     private static JsonObject SlowHeartbeats() => new() { ["Dispatcher"] = new JsonObject { ["HeartbeatPeriod"] = 30_000_000_000 } };
 
     private static string NameOf(DaemonProcess host) => host.Hostname;
@@ -146,7 +144,7 @@ internal sealed class UpgradeTests(string release)
         }
     }
 
-    /// <summary>As a package's upgrade does it, or after a crash.</summary>
+    /// <summary>Restarts the host gracefully, as a package upgrade does, or after a kill.</summary>
     private async Task RestartAsync(DaemonProcess host, string program, Random chance)
     {
         if (chance.Next(3) == 0)
@@ -165,8 +163,8 @@ internal sealed class UpgradeTests(string release)
     }
 
     /// <summary>
-    /// What the older manager has made of a log that both versions wrote is what this version makes of it. Then it is away
-    /// for so long that a newer one sends it a snapshot.
+    /// Checks that this version replays the mixed-version log to the same state as the older manager did.
+    /// Then keeps that manager down until a newer leader must send it a snapshot.
     /// </summary>
     private async Task MeetNewerLeaderAsync(DaemonProcess old, History history)
     {
@@ -178,24 +176,24 @@ internal sealed class UpgradeTests(string release)
         await StartAgainAsync(old, _released);
     }
 
-    /// <summary>Whoever does not trust the new version goes back to the old one, as long as there is an older manager.</summary>
+    /// <summary>Downgrades the host and upgrades it again. This works while an older manager remains.</summary>
     private async Task StepBackAsync(DaemonProcess host, Random chance)
     {
         await RestartAsync(host, _released, chance);
         await RestartAsync(host, Programs.Swarmnet, chance);
     }
 
-    /// <summary>Managers are older, and named as soon as the others have asked them.</summary>
-    private async Task RefuseNewFeatureAsync(DaemonProcess asked)
+    /// <summary>New features are refused, naming the older managers once the others have queried them.</summary>
+    private async Task RefuseNewFeatureAsync(DaemonProcess target)
     {
-        if (Old() is not { Length: > 0 } old || !_managers.Contains(asked))
+        if (Old() is not { Length: > 0 } old || !_managers.Contains(target))
             return;
         var refused = await Eventually.Get(
-            $"a refusal that names {string.Join(" and ", old.Select(NameOf))}", () => UseNewFeatureAsync(asked),
+            $"a refusal that names {string.Join(" and ", old.Select(NameOf))}", () => UseNewFeatureAsync(target),
             answer => answer.Status == 503 && answer.Message.Contains("older version", StringComparison.Ordinal)
                 && old.All(manager => answer.Message.Contains($"{NameOf(manager)} (", StringComparison.Ordinal)));
         Assert.That(refused.Message, Does.Match("^(networks|services with NoNewPrivileges) are not available yet"));
-        Assert.That((await asked.Api.PostAsync("/services/create", PodService(0))).Message,
+        Assert.That((await target.Api.PostAsync("/services/create", PodService(0))).Message,
             Does.StartWith("init containers and sidecars are not available yet").And.Contain(NameOf(old[0])));
     }
 
@@ -225,7 +223,7 @@ internal sealed class UpgradeTests(string release)
         return manager.Api.PostAsync("/services/create", service);
     }
 
-    /// <summary>Nothing that was acknowledged is lost, and all managers hold the same.</summary>
+    /// <summary>Checks that no acknowledged write is lost and that all managers have the same state.</summary>
     private async Task CheckAsync(History history)
     {
         await TestContext.Out.WriteLineAsync($"{history.Count(WriteOutcome.Acknowledged)} writes acknowledged, "

@@ -9,8 +9,8 @@ namespace Orchestrator.Tests.Integration.WebUi;
 /// </summary>
 internal sealed class PageBrowser : IAsyncDisposable
 {
-    /// <summary>Milliseconds: another test may need the machine at the same time.</summary>
-    private const float Patience = 60_000;
+    /// <summary>In milliseconds. Generous, because other tests may load the machine.</summary>
+    private const float TimeoutMs = 60_000;
 
     private readonly IPlaywright _driver;
     private readonly IBrowser _browser;
@@ -27,15 +27,15 @@ internal sealed class PageBrowser : IAsyncDisposable
         if (program is null)
             Assert.Ignore($"needs {name}");
         var driver = await Playwright.CreateAsync();
-        Assertions.SetDefaultExpectTimeout(Patience);
+        Assertions.SetDefaultExpectTimeout(TimeoutMs);
         return new PageBrowser(driver, await driver.Chromium.LaunchAsync(new BrowserTypeLaunchOptions
         {
             ExecutablePath = program,
         }));
     }
 
-    /// <summary>A browser without a past, at the address that the command prints.</summary>
-    /// <param name="arguments">of swarmnet ui</param>
+    /// <summary>Opens the URL that <c>swarmnet ui</c> prints, in a fresh browser context.</summary>
+    /// <param name="arguments">arguments for that command</param>
     public async Task<IPage> OpenAsync(DaemonProcess daemon, params string[] arguments) =>
         await OpenAsync((await daemon.SwarmnetAsync(["ui", "--no-open", .. arguments])).Succeeded());
 
@@ -45,7 +45,7 @@ internal sealed class PageBrowser : IAsyncDisposable
         {
             ViewportSize = new ViewportSize { Width = 1400, Height = 900 },
         });
-        context.SetDefaultTimeout(Patience);
+        context.SetDefaultTimeout(TimeoutMs);
         var page = await context.NewPageAsync();
         page.PageError += (_, error) => _errors.Enqueue(error);
         page.RequestFailed += (_, request) => _failedRequests.Enqueue($"{request.Url}: {request.Failure}");
@@ -58,8 +58,7 @@ internal sealed class PageBrowser : IAsyncDisposable
         return page;
     }
 
-    /// <summary>Closes the pages, none of which may have had an error. What they show is kept when the test failed.
-    /// </summary>
+    /// <summary>Closes the pages and asserts that none had an error. Saves screenshots if the test failed.</summary>
     public async Task CloseAllAsync()
     {
         var test = TestContext.CurrentContext;

@@ -10,7 +10,7 @@ using static Microsoft.Playwright.Assertions;
 
 namespace Orchestrator.Tests.Integration.WebUi;
 
-/// <summary>The page of a real daemon in a real browser, by what people see and press there.</summary>
+/// <summary>End-to-end tests of a real daemon's web UI in a real browser.</summary>
 internal sealed class PageTests
 {
     private const string Talk = "i=0; while sleep 0.1; do i=$((i+1)); echo line $i; done";
@@ -31,7 +31,7 @@ internal sealed class PageTests
     [SetUp]
     public async Task StartAsync()
     {
-        // The same port when it is started again, as where people use it.
+        // A fixed port that survives restarts, as in production.
         _daemon = await DaemonProcess.StartAsync(new DaemonSetup
         {
             Hostname = "host1", MoreArguments = ["--ui-addr", $"127.0.0.1:{PeerAddresses.FreePorts(IPAddress.Loopback, 1)[0]}"],
@@ -47,7 +47,7 @@ internal sealed class PageTests
     }
 
     [Test]
-    public async Task The_map_shows_tasks_and_why_one_waits_and_does_what_would_help()
+    public async Task The_map_shows_tasks_explains_a_pending_one_and_applies_the_fix()
     {
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 3, "sleep", "6000"));
         var placed = ServiceSpecs.Service("db", 1, "sleep", "6000");
@@ -143,7 +143,7 @@ internal sealed class PageTests
     }
 
     [Test]
-    public async Task A_compose_file_is_looked_at_and_then_deployed()
+    public async Task A_compose_file_is_previewed_and_then_deployed()
     {
         var page = await OpenAsync("deploy");
         await page.GetByLabel("Stack name").FillAsync("shop");
@@ -177,8 +177,7 @@ internal sealed class PageTests
             log => log == "open sesame");
     }
 
-    /// <summary>As Windows saves it, with a file that is no text and another one that is far down, beside much else.
-    /// </summary>
+    /// <summary>Uses Windows encodings, a binary file and a nested file, among many unrelated files.</summary>
     [Test]
     [Category("Long")]
     public async Task A_folder_is_dropped_and_deployed_with_the_files_that_its_compose_file_names()
@@ -215,7 +214,7 @@ internal sealed class PageTests
     }
 
     [Test]
-    public async Task Files_that_are_dropped_without_their_folders_are_those_of_that_name()
+    public async Task Files_dropped_without_their_folders_are_matched_by_name()
     {
         var compose = Path.Combine(_daemon.Scratch, "stack.yaml");
         var site = Path.Combine(_daemon.Scratch, "site.txt");
@@ -277,7 +276,7 @@ internal sealed class PageTests
         await Expect(page.GetByText(new Regex("^regex: "))).ToBeVisibleAsync();
     }
 
-    /// <summary>Colours and links go, and what writes over its own line has several.</summary>
+    /// <summary>Colour and link escapes are stripped, and text overwritten by a carriage return is kept.</summary>
     [Test]
     public async Task Logs_are_read_without_a_terminal()
     {
@@ -288,7 +287,7 @@ internal sealed class PageTests
     }
 
     [Test]
-    public async Task Text_of_users_stays_text()
+    public async Task User_supplied_HTML_is_escaped()
     {
         const string Bad = "<img src=x onerror=document.title='stolen'>";
         var service = ServiceSpecs.Service("talk", 1, "sh", "-c", $"while sleep 0.1; do echo \"{Bad}\"; done");
@@ -305,7 +304,7 @@ internal sealed class PageTests
     }
 
     [Test]
-    public async Task A_cut_connection_is_told_and_comes_back_with_the_daemon()
+    public async Task A_lost_connection_is_shown_and_restored_when_the_daemon_returns()
     {
         var page = await OpenAsync("services");
         await Expect(page.GetByText("There are no services yet.")).ToBeVisibleAsync();
@@ -317,7 +316,7 @@ internal sealed class PageTests
         await Expect(page.GetByText("showing the last known state")).ToHaveCountAsync(0);
     }
 
-    /// <summary>A browser has six connections for all pages of a host.</summary>
+    /// <summary>A browser allows six connections per host, shared by all tabs.</summary>
     [Test]
     [Category("Long")]
     public async Task Many_tabs_with_logs_leave_connections_for_the_one_that_is_seen()
@@ -344,7 +343,7 @@ internal sealed class PageTests
     }
 
     [Test]
-    public async Task Who_may_only_look_has_no_button_that_changes_something()
+    public async Task A_read_only_user_has_no_button_that_changes_anything()
     {
         await _daemon.Api.CreateAsync(ServiceSpecs.Service("web", 1, "sleep", "6000"));
         var page = await OpenAsync("services/web", "--read-only");
@@ -421,7 +420,7 @@ internal sealed class PageTests
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "web.2" })).ToBeFocusedAsync();
     }
 
-    /// <param name="place">within the page</param>
+    /// <param name="place">a path within the web UI</param>
     private async Task<IPage> OpenAsync(string place = "", params string[] arguments)
     {
         var page = await _browser!.OpenAsync(_daemon, arguments);
@@ -431,7 +430,7 @@ internal sealed class PageTests
         return page;
     }
 
-    /// <summary>As from the window of a file manager.</summary>
+    /// <summary>Simulates drag and drop from a file manager.</summary>
     private static async Task DropAsync(IPage page, params string[] paths)
     {
         var field = (await page.GetByLabel("Compose file").BoundingBoxAsync())!;
@@ -444,7 +443,7 @@ internal sealed class PageTests
             });
     }
 
-    /// <summary>As when people go to another tab; without a window the browser takes each one for seen.</summary>
+    /// <summary>Simulates a tab switch, because a headless browser treats every tab as visible.</summary>
     private static async Task HideAsync(IPage page, bool isHidden) => await page.EvaluateAsync("""
         value => {
             Object.defineProperty(document, 'hidden', { value, configurable: true });

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Integration.Webhooks;
 
-/// <summary>Hooks of three managers on one host, each a daemon of its own.</summary>
+/// <summary>Webhooks with three manager daemons on one host.</summary>
 internal sealed class HooksTests
 {
     private readonly DaemonGroup _managers = [];
@@ -15,7 +15,7 @@ internal sealed class HooksTests
         for (var host = 1; host <= 3; host++)
             _managers.Add(await DaemonProcess.StartAsync(new DaemonSetup
             {
-                // What others reach speaks TLS.
+                // A listener on a non-loopback address uses TLS.
                 Hostname = $"m{host}", Listen = "0.0.0.0:0",
                 MoreArguments = ["--hook-addr", host == 3 ? "0.0.0.0:0" : "127.0.0.1:0"],
             }));
@@ -52,10 +52,10 @@ internal sealed class HooksTests
         await CreateAsync(other, "up", 5);
 
         await Eventually.True("the last event", () => _receiver.Events.Any(one => one.Text == "swarmnet.service.create up4"),
-            TimeSpan.FromMinutes(4)); // the pauses grow as long as it was away
-        var told = (await other.SwarmnetAsync(
+            TimeSpan.FromMinutes(4)); // the retry backoff grows with the length of the outage
+        var json = (await other.SwarmnetAsync(
             "events", "--since", "1h", "--until", "0s", "--filter", "type=service", "--format", "json")).Succeeded();
-        var happened = told.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => (string)JsonNode.Parse(line)!["place"]!);
+        var happened = json.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => (string)JsonNode.Parse(line)!["place"]!);
         Assert.That(_receiver.Events.Select(one => one.Id).Distinct(), Is.EqualTo(happened), "each, in its order");
         await Eventually.Get("the recorded delivery", () => other.SwarmnetAsync("hook", "deliveries", "news"),
             seen => seen.Output.Contains("up4") && seen.Output.Contains("delivered"));
@@ -79,7 +79,7 @@ internal sealed class HooksTests
     }
 
     [Test]
-    public async Task Any_manager_takes_the_calls_of_a_services_hook()
+    public async Task Any_manager_accepts_calls_to_a_deploy_webhook()
     {
         await _managers[0].Api.CreateAsync(ServiceSpecs.Web("web", 0));
         var path = new Uri((await _managers[0].SwarmnetAsync("service", "hook", "web")).Succeeded()).AbsolutePath;
@@ -91,12 +91,12 @@ internal sealed class HooksTests
         foreach (var manager in _managers)
         {
             var made = (await manager.Api.PostAsync("/service-hooks/create?service=web", null)).Succeeded();
-            var door = new UriBuilder((string)made["Address"]!) { Host = "127.0.0.1" }.Uri;
-            schemes.Add(door.Scheme);
-            using var known = await caller.PostAsync(new Uri(door, path), null);
+            var endpoint = new UriBuilder((string)made["Address"]!) { Host = "127.0.0.1" }.Uri;
+            schemes.Add(endpoint.Scheme);
+            using var known = await caller.PostAsync(new Uri(endpoint, path), null);
             Assert.That(((int)known.StatusCode, await known.Content.ReadAsStringAsync()),
                 Is.EqualTo((409, "{\"message\":\"service web runs 'swarmnet', which is not a registry image\",\"code\":\"conflict\"}\n")));
-            using var unknown = await caller.PostAsync(new Uri(door, $"{path}x"), null);
+            using var unknown = await caller.PostAsync(new Uri(endpoint, $"{path}x"), null);
             Assert.That((int)unknown.StatusCode, Is.EqualTo(404));
             Assert.That(manager.ReadLog(), Does.Not.Contain(path));
         }
@@ -109,9 +109,9 @@ internal sealed class HooksTests
             await manager.Api.CreateAsync(ServiceSpecs.Web($"{name}{i}", 0));
     }
 
-    private async Task<DaemonProcess> LeaderAsync(DaemonProcess asked)
+    private async Task<DaemonProcess> LeaderAsync(DaemonProcess observer)
     {
-        var nodes = await Eventually.Get("a leader", () => asked.Api.ReadAsync("/nodes"), all => GroupReadings.Leader(all) is not null);
+        var nodes = await Eventually.Get("a leader", () => observer.Api.ReadAsync("/nodes"), all => GroupReadings.Leader(all) is not null);
         return _managers[int.Parse(GroupReadings.Leader(nodes)![1..], null) - 1];
     }
 }

@@ -15,7 +15,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Tests.Support.Builders;
 
-/// <summary>The API on a loopback port, over a store that applies at once.</summary>
+/// <summary>The API on a loopback port, over a store that applies proposals immediately.</summary>
 internal sealed class ApiHost : IAsyncDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -67,8 +67,8 @@ internal sealed class ApiHost : IAsyncDisposable
         return host;
     }
 
-    /// <summary>This node becomes the manager of a cluster of its own.</summary>
-    /// <param name="isOlder">as long as another manager is: without networks, say</param>
+    /// <summary>Makes this node the manager of its own cluster.</summary>
+    /// <param name="isOlder">simulates a cluster that still has an older manager, for example without networks</param>
     public async Task<ApiHost> AsManagerAsync(bool isOlder = false)
     {
         Node.Status = new LocalNodeStatus
@@ -139,7 +139,7 @@ internal sealed class ApiHost : IAsyncDisposable
         Assert.That(applied.Refusal, Is.Null);
     }
 
-    /// <summary>Tasks as the orchestrator would make them, one a slot.</summary>
+    /// <summary>Adds a task to a slot, as the orchestrator would.</summary>
     public async Task<ServiceTask> AddTaskAsync(Service service, int slot, TaskState state, string? node = null)
     {
         var task = new ServiceTask
@@ -197,18 +197,18 @@ internal sealed record Answer(int Status, string Body, string? ContentType)
     public string Message => (string)Json["message"]!;
 }
 
-/// <summary>A log of one member that forgets everything but the state.</summary>
+/// <summary>A single-member Raft stand-in that keeps only the state, not the log.</summary>
 internal sealed class StoreProposer(StateStore store) : IProposer
 {
     private readonly Lock gate = new();
     private ulong index = store.Current.Index;
 
-    /// <summary>Runs once, before the next command is applied: what another writer did in between.</summary>
+    /// <summary>Runs once before the next command is applied, to simulate a concurrent write.</summary>
     public Func<Transaction?>? Meanwhile { get; set; }
 
     public ProposalException? Failure { get; set; }
 
-    /// <summary>What every command is answered with, without effect; null: what the store says.</summary>
+    /// <summary>If set, every command gets this refusal and has no effect.</summary>
     public Refusal? Refusal { get; set; }
 
     public ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
@@ -227,7 +227,7 @@ internal sealed class StoreProposer(StateStore store) : IProposer
         }
     }
 
-    /// <summary>What a barrier waits for; null: nothing.</summary>
+    /// <summary>The task that a read barrier waits for; null means no wait.</summary>
     public Func<CancellationToken, Task>? Barrier { get; set; }
 
     public ValueTask ReadBarrierAsync(CancellationToken ct) => new(Barrier?.Invoke(ct) ?? Task.CompletedTask);

@@ -10,7 +10,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Support.Builders;
 
-/// <summary>The store with the pure deciders around it, driven by hand: no clock, no thread, no disk.</summary>
+/// <summary>The store and the controllers' decision logic, stepped by hand without clock, thread or disk.</summary>
 internal sealed class ControlPlane(int seed = 1)
 {
     public const long Core = 1_000_000_000;
@@ -71,7 +71,7 @@ internal sealed class ControlPlane(int seed = 1)
         return State.Node(node.Id)!;
     }
 
-    /// <summary>The cluster's row and the network that every cluster has.</summary>
+    /// <summary>Adds the cluster record and the ingress network.</summary>
     public void AddCluster()
     {
         var cluster = new Cluster { Id = new ClusterId("cluster"), Meta = ObjectMeta.New(Now) };
@@ -81,7 +81,7 @@ internal sealed class ControlPlane(int seed = 1)
 
     public void ChangeCluster(Func<Cluster, Cluster> change) => Apply(Change.Update(change(State.Cluster!)));
 
-    /// <summary>What the API does for a new network.</summary>
+    /// <summary>Creates a network as the API does.</summary>
     public SwarmNetwork AddNetwork(string name, Func<NetworkSpec, NetworkSpec>? change = null)
     {
         var spec = new NetworkSpec { Name = name };
@@ -94,7 +94,7 @@ internal sealed class ControlPlane(int seed = 1)
         return State.Network(network.Id)!;
     }
 
-    /// <summary>As the session makes it of a node that can carry networks, encrypted ones too. For tests without many nodes.</summary>
+    /// <summary>Marks a node as supporting networks and encryption, as its session would. For few nodes only.</summary>
     public static Node WithNetworks(Node node) => node with
     {
         Number = 1, Description = node.Description with { Networking = new NodeNetworking { PublicKey = "key" } },
@@ -119,7 +119,7 @@ internal sealed class ControlPlane(int seed = 1)
         return id;
     }
 
-    /// <param name="template">its tasks are to be replaced, whatever else is changed</param>
+    /// <param name="template">forces the tasks to be replaced, regardless of other changes</param>
     public void UpdateService(ServiceId id, Func<ServiceSpec, ServiceSpec> change, bool template = false)
     {
         var old = State.Service(id)!;
@@ -129,7 +129,7 @@ internal sealed class ControlPlane(int seed = 1)
         Apply([.. UserWrites.Update(State, old, spec, Now)]);
     }
 
-    /// <summary>What the API does for a new secret, or for other data of one that is there.</summary>
+    /// <summary>Creates a secret, or rotates an existing one, as the API does.</summary>
     public Secret AddVersion(string name)
     {
         var id = new FileId(Ids.Next());
@@ -143,7 +143,7 @@ internal sealed class ControlPlane(int seed = 1)
     public void Scale(ServiceId id, int replicas) =>
         UpdateService(id, spec => spec with { Mode = spec.Mode with { Replicas = (ulong)replicas } });
 
-    /// <summary>An agent's word about a task, if it goes beyond what is known.</summary>
+    /// <summary>Applies an agent's status report if it advances the task's state.</summary>
     public void Report(ServiceTask task, TaskState state, string error = "")
     {
         var stored = State.Task(task.Id)!;
@@ -156,7 +156,7 @@ internal sealed class ControlPlane(int seed = 1)
             }));
     }
 
-    /// <summary>Decides and applies until nothing is left to decide at this moment. Returns when to look again.</summary>
+    /// <summary>Runs the controllers until none has anything to change. Returns the next wake-up time.</summary>
     public DateTimeOffset? Settle()
     {
         for (var round = 0; round < 200; round++)
@@ -185,7 +185,7 @@ internal sealed class ControlPlane(int seed = 1)
         throw new AssertionException($"the deciders never come to rest:\n{string.Join('\n', Log.TakeLast(8).Select(Describe))}");
     }
 
-    /// <summary>Where a short look finds nothing to do, all the steps find nothing either.</summary>
+    /// <summary>Also asserts that, when the fast path finds nothing to do, a full reconciliation agrees.</summary>
     private static Decision Decide(ReconcileContext context, ServiceId id)
     {
         var decision = ServiceReconciler.Decide(context, id);
@@ -197,10 +197,10 @@ internal sealed class ControlPlane(int seed = 1)
         return decision;
     }
 
-    /// <summary>What the leader remembers, and no state shows, is gone.</summary>
+    /// <summary>Discards the leader's in-memory scheduler state.</summary>
     public void ChangeLeader() => scheduling = new();
 
-    /// <summary>Every waiting task is tried, whatever happened; only of addresses does the scheduler's memory tell.</summary>
+    /// <summary>Tries every pending task, whatever changed. The scheduler keeps memory only of addresses.</summary>
     private ControllerDecision Schedule(ReconcileContext context)
     {
         _ = scheduling.KeysOf(new StateChange(context.State, null), context.State);
@@ -208,9 +208,9 @@ internal sealed class ControlPlane(int seed = 1)
     }
 
     /// <summary>
-    /// Every wanted task goes where its desired state lets it, one of a job to its end the next time; those told to stop end.
+    /// Moves each task to its desired state. A job's task runs first and completes on the next call.
     /// </summary>
-    /// <param name="share">of the reports that get through</param>
+    /// <param name="share">the fraction of reports that are delivered</param>
     public void RunAgents(double share = 1)
     {
         foreach (var task in State.Tasks.Values.Where(task => task.NodeId is not null && !task.Status.State.IsTerminal()))
@@ -223,7 +223,7 @@ internal sealed class ControlPlane(int seed = 1)
                 });
     }
 
-    /// <summary>Settles and runs the agents in turn until both are at rest.</summary>
+    /// <summary>Alternates controllers and agents until the state stops changing.</summary>
     public void Converge()
     {
         for (var round = 0; round < 200; round++)

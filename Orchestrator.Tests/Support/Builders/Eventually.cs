@@ -1,16 +1,13 @@
 namespace Orchestrator.Tests.Support.Builders;
 
-/// <summary>
-/// Waits for what another process or thread will show sooner or later. It looks again and again because nothing there
-/// calls back; when the time is up it says what it saw last.
-/// </summary>
+/// <summary>Polls another process or thread for a condition. On timeout, reports the last value seen.</summary>
 internal static class Eventually
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private const double MinPauseMs = 20;
     private const double MaxPauseMs = 250;
 
-    /// <summary>The first reading that is as expected.</summary>
+    /// <summary>Returns the first value that satisfies the condition.</summary>
     public static async Task<T> Get<T>(
         string missing, Func<Task<T>> read, Func<T, bool> expected, TimeSpan? patience = null,
         double pauseMs = MinPauseMs)
@@ -45,7 +42,7 @@ internal static class Eventually
     public static Task True(string missing, Func<bool> look, TimeSpan? patience = null, double pauseMs = MinPauseMs) =>
         Get(missing, () => Task.FromResult(look()), seen => seen, patience, pauseMs);
 
-    /// <param name="seen">what to say when it does not happen</param>
+    /// <param name="seen">supplies details for the timeout message</param>
     public static async Task TrueAsync(Func<bool> condition, string what, Func<string>? seen = null)
     {
         try

@@ -2,12 +2,12 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Tests.Support.Builders;
 
-/// <summary>A managers' group that stands as the test says; at first this node alone.</summary>
+/// <summary>A manager group whose status the test sets. Initially this node is the only member.</summary>
 internal sealed class FakeGroup : IManagerGroup
 {
     public GroupStatus Status { get; set; } = Of(FakeNode.Id.Value, Member(FakeNode.Id.Value));
 
-    /// <summary>How often a new key was asked for.</summary>
+    /// <summary>The number of requested key rotations.</summary>
     public int Rotations { get; private set; }
 
     public Task RotateKeyAsync(CancellationToken ct)

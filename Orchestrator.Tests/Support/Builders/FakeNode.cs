@@ -7,7 +7,7 @@ using Orchestrator.Manager.Api.Networks;
 
 namespace Orchestrator.Tests.Support.Builders;
 
-/// <summary>A node that remembers what it was told.</summary>
+/// <summary>A node that records the commands it receives.</summary>
 internal sealed class FakeNode : ILocalNode
 {
     public static readonly NodeId Id = new("manager1id");
@@ -78,7 +78,7 @@ internal sealed class FakeNode : ILocalNode
 
     public RestoreCommand? Restore { get; private set; }
 
-    /// <summary>What came after the command.</summary>
+    /// <summary>The backup stream that followed the restore command.</summary>
     public byte[] Backup { get; private set; } = [];
 
     public async Task<RestoredCluster> RestoreAsync(RestoreCommand command, Stream backup, CancellationToken ct)
@@ -90,7 +90,7 @@ internal sealed class FakeNode : ILocalNode
     }
 }
 
-/// <summary>Logs that are written by the test while someone reads them.</summary>
+/// <summary>Task logs that the test writes while a reader follows them.</summary>
 internal sealed class FakeLogs : ITaskLogs
 {
     private readonly Dictionary<TaskId, Channel<LogLine>> logs = [];
@@ -98,7 +98,7 @@ internal sealed class FakeLogs : ITaskLogs
 
     public LogOptions? LastOptions { get; private set; }
 
-    /// <summary>Completes when a reader was told that nobody listens any more.</summary>
+    /// <summary>Completes when a read is cancelled.</summary>
     public TaskCompletionSource Cancelled { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public void Say(TaskId task, string text, LogStream stream = LogStream.Stdout) => Of(task).Writer.TryWrite(new LogLine

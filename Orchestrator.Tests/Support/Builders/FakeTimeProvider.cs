@@ -23,7 +23,7 @@ public sealed class FakeTimeProvider : TimeProvider
             return _now.Ticks;
     }
 
-    /// <summary>Someone sets the host's clock. No time passes.</summary>
+    /// <summary>Shifts the wall clock without advancing monotonic time.</summary>
     public void Set(TimeSpan by)
     {
         lock (_lock)
@@ -49,9 +49,7 @@ public sealed class FakeTimeProvider : TimeProvider
             _now = end;
     }
 
-    /// <summary>
-    /// Completes when something waits for this long, give or take nothing: then it is safe to advance.
-    /// </summary>
+    /// <summary>Completes when a timer is due in exactly this time, so that it is safe to advance.</summary>
     public async Task UntilTimerAsync(TimeSpan due, TimeSpan? limit = null)
     {
         while (true)

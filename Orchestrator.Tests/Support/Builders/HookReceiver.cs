@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Http;
 
 namespace Orchestrator.Tests.Support.Builders;
 
-/// <summary>An event as it came.</summary>
 internal sealed record ReceivedEvent(JsonNode Json, string Body, IHeaderDictionary Headers)
 {
     public string Id => (string)Json["id"]!;
@@ -16,7 +15,7 @@ internal sealed record ReceivedEvent(JsonNode Json, string Body, IHeaderDictiona
     public string Text => $"{Json["type"]} {Json["subject"]}";
 }
 
-/// <summary>Somebody on a loopback port who is told of events.</summary>
+/// <summary>A webhook receiver on a loopback port.</summary>
 internal sealed class HookReceiver : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -26,18 +25,18 @@ internal sealed class HookReceiver : IAsyncDisposable
         var builder = TestServer.CreateBuilder();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         _app = builder.Build();
-        _app.Run(TakeAsync);
+        _app.Run(ReceiveAsync);
     }
 
     public string Url => $"{_app.Urls.Single()}/events?key=of-ours";
 
-    /// <summary>Those that were taken.</summary>
+    /// <summary>The accepted events.</summary>
     public ConcurrentQueue<ReceivedEvent> Events { get; } = new();
 
-    /// <summary>All tries.</summary>
+    /// <summary>The number of delivery attempts.</summary>
     public int Tries => _tries;
 
-    /// <summary>Connections break without an answer.</summary>
+    /// <summary>Aborts connections without a response.</summary>
     public bool IsDown { get; set; }
 
     /// <summary>The id of the event whose arrival ends the outage.</summary>
@@ -46,7 +45,7 @@ internal sealed class HookReceiver : IAsyncDisposable
     /// <summary>The id of the first event that arrived during an outage.</summary>
     public string? FirstMissed { get; private set; }
 
-    /// <summary>What an event is answered with; null: 204.</summary>
+    /// <summary>The status code for an event; null means 204.</summary>
     public Func<ReceivedEvent, int?>? Answer { get; set; }
 
     public string ErrorBody { get; set; } = "";
@@ -54,7 +53,7 @@ internal sealed class HookReceiver : IAsyncDisposable
     private int _tries;
     private int _breaks;
 
-    /// <summary>The next connection breaks without an answer, and no other.</summary>
+    /// <summary>Aborts only the next connection, without a response.</summary>
     public void BreakOnce() => Interlocked.Exchange(ref _breaks, 1);
 
     public static async Task<HookReceiver> StartAsync()
@@ -66,7 +65,7 @@ internal sealed class HookReceiver : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
-    private async Task TakeAsync(HttpContext http)
+    private async Task ReceiveAsync(HttpContext http)
     {
         Interlocked.Increment(ref _tries);
         var id = http.Request.Headers["webhook-id"].ToString();

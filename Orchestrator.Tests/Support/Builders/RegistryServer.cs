@@ -12,18 +12,16 @@ using Orchestrator.Tests.Support.Harness;
 
 namespace Orchestrator.Tests.Support.Builders;
 
-public enum RegistryDoor
+public enum RegistryAuthMode
 {
     Open,
     Basic,
 
-    /// <summary>A token for one repository, given for the password.</summary>
+    /// <summary>A bearer token for one repository, issued in exchange for the password.</summary>
     Token,
 }
 
-/// <summary>
-/// A registry without TLS, for who has its password, on a loopback port or in a lab. An engine can pull its images.
-/// </summary>
+/// <summary>A registry without TLS, with optional login, on loopback or in a lab. Engines can pull from it.</summary>
 internal sealed class RegistryServer : IAsyncDisposable
 {
     public const string User = "ann";
@@ -33,12 +31,12 @@ internal sealed class RegistryServer : IAsyncDisposable
     private const string ListType = "application/vnd.oci.image.index.v1+json";
 
     private readonly WebApplication _app;
-    private readonly RegistryDoor _door;
+    private readonly RegistryAuthMode _authMode;
     private readonly ConcurrentDictionary<string, (string Type, byte[] Body)> _content = new();
 
-    private RegistryServer(RegistryDoor door, Action<IWebHostBuilder> listen)
+    private RegistryServer(RegistryAuthMode authMode, Action<IWebHostBuilder> listen)
     {
-        _door = door;
+        _authMode = authMode;
         var builder = TestServer.CreateBuilder();
         listen(builder.WebHost);
         _app = builder.Build();
@@ -48,10 +46,10 @@ internal sealed class RegistryServer : IAsyncDisposable
     /// <summary><c>ip:port</c>, the first part of its images' names.</summary>
     public string Host => new Uri(_app.Urls.Single()).Authority;
 
-    /// <summary>Paths that were read, with what was shown: <c>/v2/app/manifests/1 Bearer</c>.</summary>
+    /// <summary>Requested paths with their authorization scheme: <c>/v2/app/manifests/1 Bearer</c>.</summary>
     public ConcurrentQueue<string> Asked { get; } = new();
 
-    /// <summary>What every question is answered with instead.</summary>
+    /// <summary>If set, handles every request instead of the registry.</summary>
     public Func<HttpContext, Task>? Instead { get; set; }
 
     /// <summary>Downloads of layers stop after their first bytes.</summary>
@@ -59,17 +57,17 @@ internal sealed class RegistryServer : IAsyncDisposable
 
     public RegistryCredentials Credentials => new() { User = User, Password = Password, Server = Host };
 
-    public static async Task<RegistryServer> StartAsync(RegistryDoor door = RegistryDoor.Open)
+    public static async Task<RegistryServer> StartAsync(RegistryAuthMode authMode = RegistryAuthMode.Open)
     {
-        var server = new RegistryServer(door, web => web.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0)));
+        var server = new RegistryServer(authMode, web => web.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0)));
         await server._app.StartAsync();
         return server;
     }
 
-    /// <summary>The lab's hosts reach it at its router.</summary>
-    public static async Task<RegistryServer> StartAsync(Lab lab, RegistryDoor door)
+    /// <summary>Starts the registry on the lab's router, where the hosts can reach it.</summary>
+    public static async Task<RegistryServer> StartAsync(Lab lab, RegistryAuthMode authMode)
     {
-        var server = new RegistryServer(door, web => web
+        var server = new RegistryServer(authMode, web => web
             .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Parse(lab.RouterAddress), 0))
             .UseSockets(sockets => sockets.CreateBoundListenSocket = endpoint =>
             {
@@ -85,7 +83,7 @@ internal sealed class RegistryServer : IAsyncDisposable
     public static RegistryClient Client(TimeProvider? time = null) =>
         new(() => new ThisHostOnly(), new InsecureRegistries(), time ?? TimeProvider.System);
 
-    /// <summary>An image for one platform, or a list of images; what the tag meant before is still there by digest.</summary>
+    /// <summary>Pushes an image or a multi-platform index. The tag's old image stays available by digest.</summary>
     /// <param name="platforms"><c>linux/arm/v7</c></param>
     /// <returns>the digest</returns>
     public string Push(string repository, string tag, params string[] platforms) =>
@@ -135,48 +133,48 @@ internal sealed class RegistryServer : IAsyncDisposable
 
     private async Task AnswerAsync(HttpContext http)
     {
-        var shown = http.Request.Headers.Authorization.ToString();
+        var auth = http.Request.Headers.Authorization.ToString();
         var path = http.Request.Path.Value!;
         if (!HttpMethods.IsHead(http.Request.Method))
-            Asked.Enqueue($"{path} {shown.Split(' ')[0]}".TrimEnd());
+            Asked.Enqueue($"{path} {auth.Split(' ')[0]}".TrimEnd());
         if (Instead is not null)
             await Instead(http);
         else if (path == "/token")
-            await GiveTokenAsync(http, shown);
-        else if (MayRead(http, shown, path) && path != "/v2/")
-            await GiveAsync(http, path);
+            await IssueTokenAsync(http, auth);
+        else if (MayRead(http, auth, path) && path != "/v2/")
+            await ServeContentAsync(http, path);
     }
 
     private static string Basic => "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{User}:{Password}"));
 
-    private static async Task GiveTokenAsync(HttpContext http, string shown)
+    private static async Task IssueTokenAsync(HttpContext http, string auth)
     {
-        http.Response.StatusCode = shown == Basic ? 200 : 401;
-        if (shown == Basic)
+        http.Response.StatusCode = auth == Basic ? 200 : 401;
+        if (auth == Basic)
             await http.Response.WriteAsync($$"""{"token":"{{TokenFor(http.Request.Query["scope"])}}"}""");
     }
 
-    /// <summary>Else it is answered, with what is wanted.</summary>
-    private bool MayRead(HttpContext http, string shown, string path)
+    /// <summary>If the request is unauthorized, responds with 401 and a challenge and returns false.</summary>
+    private bool MayRead(HttpContext http, string auth, string path)
     {
         var repository = path.Length > 4 ? path[4..].Split("/manifests/")[0].Split("/blobs/")[0] : "";
         var scope = repository.Length == 0 ? null : $"repository:{repository}:pull,push";
-        var (expected, challenge) = _door switch
+        var (expected, challenge) = _authMode switch
         {
-            RegistryDoor.Open => (shown, ""),
-            RegistryDoor.Basic => (Basic, "Basic realm=\"here\""),
+            RegistryAuthMode.Open => (auth, ""),
+            RegistryAuthMode.Basic => (Basic, "Basic realm=\"here\""),
             _ => ($"Bearer {TokenFor(scope)}", $"Bearer realm=\"http://{Host}/token\",service=\"here, too\""
                 + (scope is null ? "" : $",scope=\"{scope}\"")),
         };
         http.Response.Headers["Docker-Distribution-Api-Version"] = "registry/2.0";
-        if (shown == expected)
+        if (auth == expected)
             return true;
         http.Response.StatusCode = 401;
         http.Response.Headers.WWWAuthenticate = challenge;
         return false;
     }
 
-    private async Task GiveAsync(HttpContext http, string path)
+    private async Task ServeContentAsync(HttpContext http, string path)
     {
         if (!_content.TryGetValue(path[4..], out var found))
         {

@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Support.Builders;
 
-/// <summary>What the API writes for its users.</summary>
+/// <summary>The changes that the API proposes when a user creates or updates a service.</summary>
 internal static class UserWrites
 {
     public static ImmutableArray<Change> Create(StateSnapshot state, ServiceId id, ServiceSpec spec, DateTimeOffset now) =>

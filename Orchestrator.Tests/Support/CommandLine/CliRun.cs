@@ -5,7 +5,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Tests.Support.CommandLine;
 
-/// <summary>What became of one command line.</summary>
+/// <summary>The result of one CLI invocation.</summary>
 internal sealed record CliOutcome(int ExitCode, string Out, string Error);
 
 /// <summary>Runs command lines in this process, cut off from its terminal and its environment.</summary>
@@ -39,7 +39,7 @@ internal static class CliRun
     }
 }
 
-/// <summary>Bytes that are shown as text.</summary>
+/// <summary>A stream that writes its bytes to a text writer as UTF-8.</summary>
 internal sealed class TextStream(TextWriter output) : MemoryStream
 {
     public override void Flush()

@@ -12,7 +12,7 @@ internal sealed record SeenRequest(string Method, string Path, string Query, str
     public string RegistryAuth { get; init; } = "";
 }
 
-/// <summary>Answers over a real unix socket with what the test scripts; the last answer of a route repeats.</summary>
+/// <summary>Serves scripted responses over a real Unix socket. The last response of a route repeats.</summary>
 internal sealed class FakeDaemon : IAsyncDisposable
 {
     private readonly string directory = Directory.CreateTempSubdirectory("swarmnet-cli-").FullName;
@@ -54,7 +54,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
         return this;
     }
 
-    /// <summary>Replaces all scripted answers of the route.</summary>
+    /// <summary>Replaces all scripted responses of the route.</summary>
     public void Set(string route, string body) => routes[route] = new([(200, Encoding.UTF8.GetBytes(body))]);
 
     public void Reset()
@@ -85,7 +85,7 @@ internal sealed class FakeDaemon : IAsyncDisposable
             answer = queue.Count > 1 && queue.TryDequeue(out var next) ? next : queue.First();
         context.Response.StatusCode = answer.Status;
         context.Response.ContentType = "application/json";
-        // Of a 204 even an empty body is refused, and the connection is cut.
+        // For a 204, Kestrel rejects even an empty body write and aborts the connection.
         if (answer.Body.Length > 0)
             await context.Response.Body.WriteAsync(answer.Body);
     }

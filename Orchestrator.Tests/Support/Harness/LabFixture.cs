@@ -5,16 +5,16 @@ using System.Security.Cryptography;
 namespace Orchestrator.Tests.Support.Harness;
 
 /// <summary>
-/// Hosts for a test, each with a network of its own, and a client on another network: <c>scripts/lab</c> with names that
-/// nobody else on this machine uses. With real Docker engines, which have the images <c>busybox:local</c> and
-/// <c>nginx:latest</c>, or without. Disposing it leaves no trace, also after a half-done start.
+/// Test hosts, each in its own network namespace, and a client on another network: <c>scripts/lab</c> with names that
+/// are unique on this machine. Hosts optionally run real Docker engines with the images <c>busybox:local</c> and
+/// <c>nginx:latest</c>. Disposal removes everything, even after a partial start.
 /// </summary>
 /// <example><code>await using var lab = await Lab.UpAsync(3);</code></example>
 public sealed class Lab : IAsyncDisposable
 {
-    private const int Places = 200;
+    private const int Slots = 200;
 
-    // The same for everybody on this machine, whatever their directory for temporary files is.
+    // A fixed path, so that all processes on this machine share it regardless of their temporary directory.
     private const string Home = "/tmp/swarmnet-lab";
 
     private static readonly TimeSpan StepTimeout = TimeSpan.FromMinutes(2);
@@ -33,10 +33,10 @@ public sealed class Lab : IAsyncDisposable
         Network = $"10.97.{place}";
     }
 
-    /// <summary>Below it host I keeps everything in the directory I.</summary>
+    /// <summary>The lab's root directory. Host I keeps its files in subdirectory I.</summary>
     public string Directory { get; }
 
-    /// <summary>What the web server of the image <c>nginx:latest</c> has too.</summary>
+    /// <summary>The same pages that the web server of the image <c>nginx:latest</c> serves.</summary>
     public string Pages => Path.Combine(Directory, "www");
 
     /// <summary>The path at which each host has a separate folder, for Compose projects with relative paths.</summary>
@@ -54,7 +54,7 @@ public sealed class Lab : IAsyncDisposable
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/dockerd"))
             Assert.Ignore("a lab needs root and /usr/sbin/dockerd");
-        return await MakeAsync(dockerd, ct, ["up", Text(hosts)], ["image"]);
+        return await CreateAsync(dockerd, ct, ["up", Text(hosts)], ["image"]);
     }
 
     /// <summary>Hosts 1 to <paramref name="hosts"/> without engines. Ignores the test where labs cannot run.</summary>
@@ -62,16 +62,16 @@ public sealed class Lab : IAsyncDisposable
     {
         if (!Environment.IsPrivilegedProcess || !File.Exists("/usr/sbin/nft"))
             Assert.Ignore("hosts of a lab need root and /usr/sbin/nft");
-        return await MakeAsync(null, ct, ["hosts", Text(hosts)]);
+        return await CreateAsync(null, ct, ["hosts", Text(hosts)]);
     }
 
-    private static async Task<Lab> MakeAsync(string? dockerd, CancellationToken ct, params string[][] steps)
+    private static async Task<Lab> CreateAsync(string? dockerd, CancellationToken ct, params string[][] steps)
     {
         var lab = Claim();
         lab._dockerd = dockerd;
         try
         {
-            await lab.ScriptAsync(ct, "down"); // what a killed test run may have left in this place
+            await lab.ScriptAsync(ct, "down"); // cleans up after a killed test run
             foreach (var step in steps)
                 await lab.ScriptAsync(ct, step);
             return lab;
@@ -83,7 +83,7 @@ public sealed class Lab : IAsyncDisposable
         }
     }
 
-    /// <summary>Of the router between hosts and client; the hosts' resolvers forward to it.</summary>
+    /// <summary>The router between hosts and client. The hosts' resolvers forward to it.</summary>
     public string RouterAddress => $"{Network}.254";
 
     internal NetworkSpace Router => Space("router");
@@ -109,10 +109,10 @@ public sealed class Lab : IAsyncDisposable
     /// <summary>Starts a program as the client. It ends with the lab.</summary>
     public Process StartInClient(params string[] command) => Start(["client", .. command]);
 
-    /// <summary>Starts a program of this machine where that process of a task is. The caller ends it.</summary>
+    /// <summary>Starts a local program in the namespaces of a task's process. The caller must end it.</summary>
     public Process StartInTask(int pid, params string[] command) => Start(["task", Text(pid), .. command]);
 
-    /// <summary>What turns a program and its arguments into those of host I, with the same process id.</summary>
+    /// <summary>The command prefix that runs a program on host I, keeping the process ID.</summary>
     public ImmutableArray<string> RunIn(int host) => [.. Command, "run", Text(host)];
 
     /// <summary><c>scripts/lab</c> for this lab, without arguments.</summary>
@@ -124,25 +124,25 @@ public sealed class Lab : IAsyncDisposable
 
     public Task Heal(int host) => ScriptAsync(default, "heal", Text(host));
 
-    /// <summary>Host I gets nothing more of what host J sends; the other direction stays.</summary>
+    /// <summary>Drops packets from host J to host I. The other direction is unaffected.</summary>
     public Task Deafen(int host, int other) => ScriptAsync(default, "deafen", Text(host), Text(other));
 
-    /// <summary>Host I hears everybody again.</summary>
+    /// <summary>Restores all inbound traffic of host I.</summary>
     public Task Hear(int host) => ScriptAsync(default, "hear", Text(host));
 
     /// <summary>kill -9; its containers are dead for the engine that starts next.</summary>
     public Task CrashEngine(int host) => ScriptAsync(default, "crash", Text(host));
 
-    /// <summary>In good order.</summary>
+    /// <summary>Stops the engine gracefully.</summary>
     public Task StopEngine(int host) => ScriptAsync(default, "stop", Text(host));
 
-    /// <summary>Completes when the engine answers.</summary>
+    /// <summary>Completes when the engine responds.</summary>
     public Task StartEngine(int host, params string[] args) => ScriptAsync(default, ["start", Text(host), .. args]);
 
-    /// <summary>Every process of host I ends without a word, its network is gone; completes when its engine answers.</summary>
+    /// <summary>Kills all processes of host I and resets its network. Completes when its engine responds.</summary>
     public Task Reboot(int host) => ScriptAsync(default, "reboot", Text(host));
 
-    /// <summary>The engine stops answering but stays: SIGSTOP.</summary>
+    /// <summary>Freezes the engine with SIGSTOP.</summary>
     public Task HangEngine(int host) => ScriptAsync(default, "hang", Text(host));
 
     public Task ResumeEngine(int host) => ScriptAsync(default, "resume", Text(host));
@@ -161,7 +161,7 @@ public sealed class Lab : IAsyncDisposable
     /// <summary>Runs a program of this machine as the client, to its end.</summary>
     internal Task<ProgramResult> ClientAsync(params string[] command) => RunAsync(["client", .. command]);
 
-    /// <summary>Runs a program of this machine where that process of a task is: its network, its names.</summary>
+    /// <summary>Runs a local program with the network and DNS settings of a task's process.</summary>
     internal Task<ProgramResult> InTaskAsync(int pid, params string[] command) => RunAsync(["task", Text(pid), .. command]);
 
     public Task DownAsync() => ScriptAsync(default, "down");
@@ -178,13 +178,13 @@ public sealed class Lab : IAsyncDisposable
         }
     }
 
-    /// <summary>A free place: an open file without sharing is a lock that dies with this process.</summary>
+    /// <summary>Claims a free lab slot. An exclusively opened file is a lock that ends with this process.</summary>
     private static Lab Claim()
     {
-        var first = RandomNumberGenerator.GetInt32(Places);
-        for (var i = 0; i < Places; i++)
+        var first = RandomNumberGenerator.GetInt32(Slots);
+        for (var i = 0; i < Slots; i++)
         {
-            var place = (first + i) % Places;
+            var place = (first + i) % Slots;
             var path = $"{Home}-t{place}.lock";
             try
             {
@@ -199,10 +199,10 @@ public sealed class Lab : IAsyncDisposable
             }
             catch (IOException)
             {
-                continue; // another lab is there
+                continue; // another lab holds this slot
             }
         }
-        throw new InvalidOperationException($"all {Places} places for labs are taken: see /tmp/swarmnet-lab-*.lock");
+        throw new InvalidOperationException($"all {Slots} places for labs are taken: see /tmp/swarmnet-lab-*.lock");
     }
 
     private async Task<string> ScriptAsync(CancellationToken ct, params string[] args)

@@ -7,10 +7,9 @@ using Microsoft.Win32.SafeHandles;
 namespace Orchestrator.Tests.Support.Harness;
 
 /// <summary>
-/// The network of a lab's host, of its client or of a task. A socket belongs for good to the network of the thread that
-/// made it, so this process can send and listen anywhere in a lab.
+/// The network namespace of a lab host, the lab client or a task. A socket stays in the namespace of the thread that
+/// created it, so this process can send and listen anywhere in a lab.
 /// </summary>
-/// <param name="path">of a network namespace</param>
 internal sealed class NetworkSpace(string path)
 {
     private const int NetworkKind = 0x40000000;
@@ -28,8 +27,8 @@ internal sealed class NetworkSpace(string path)
 
     public Socket Udp(AddressFamily family = AddressFamily.InterNetwork) => Sockets(1, family, Datagram)[0];
 
-    /// <param name="timeout">of a request</param>
-    /// <param name="keepsConnection">one to each server; else each request has its own, so that each is balanced</param>
+    /// <param name="timeout">Request timeout.</param>
+    /// <param name="keepsConnection">Reuses one connection per server. Otherwise each request is load balanced.</param>
     public HttpClient Http(TimeSpan timeout, bool keepsConnection = false) => new(new SocketsHttpHandler
     {
         UseProxy = false,
@@ -54,12 +53,12 @@ internal sealed class NetworkSpace(string path)
     { Timeout = timeout };
 
     /// <summary>
-    /// Calls it on a thread of its own that is in this network and ends after it. It must not make the runtime begin
-    /// threads, as a first wait for a socket does: they would be born there, and stay.
+    /// Runs the function on a temporary thread in this namespace. The function must not cause the runtime to start
+    /// threads, as the first wait on a socket does: they would inherit the namespace and stay in it.
     /// </summary>
     public T Make<T>(Func<T> make)
     {
-        T made = default!;
+        T result = default!;
         Exception? failure = null;
         var thread = new Thread(() =>
         {
@@ -68,7 +67,7 @@ internal sealed class NetworkSpace(string path)
                 using var space = File.OpenHandle(path);
                 if (Enter(space, NetworkKind) != 0)
                     throw new Win32Exception(Marshal.GetLastPInvokeError());
-                made = make();
+                result = make();
             }
             catch (Exception exception) when (exception is Win32Exception or IOException)
             {
@@ -77,7 +76,7 @@ internal sealed class NetworkSpace(string path)
         });
         thread.Start();
         thread.Join();
-        return failure is null ? made : throw new IOException($"{path}: {failure.Message}", failure);
+        return failure is null ? result : throw new IOException($"{path}: {failure.Message}", failure);
     }
 
     private Socket[] Sockets(int count, AddressFamily family, int kind)

@@ -3,14 +3,13 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.Tests.Support.Harness;
 
-/// <summary>What a program that has ended left.</summary>
 internal sealed record ProgramResult(int ExitCode, string Output, string Errors, TimeSpan Took)
 {
     public string All => Output + Errors;
 
     public override string ToString() => $"exit code {ExitCode} after {Took.TotalSeconds:0.0} s: {All}";
 
-    /// <summary>The output, without the end of the line, of a program that must have succeeded.</summary>
+    /// <summary>Asserts exit code 0 and returns the trimmed output.</summary>
     public string Succeeded()
     {
         Assert.That(ExitCode, Is.Zero, ToString());
@@ -18,7 +17,7 @@ internal sealed record ProgramResult(int ExitCode, string Output, string Errors,
     }
 }
 
-/// <summary>Runs programs to their end.</summary>
+/// <summary>Runs programs to completion.</summary>
 internal static class Programs
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(120);
@@ -46,7 +45,7 @@ internal static class Programs
         return Path.Combine(directory.FullName, Path.GetFileName(Swarmnet));
     }
 
-    /// <summary>As a shell finds it; null when it is not installed.</summary>
+    /// <summary>Searches PATH. Returns null if the program is not installed.</summary>
     public static string? Find(string name) => ProgramPath.Find(
         name, Environment.GetEnvironmentVariable("PATH") ?? "", Environment.CurrentDirectory);
 
@@ -98,7 +97,7 @@ internal static class Programs
                 && rest.Split(' ')[1] == $"{parent}"),
     ];
 
-    /// <summary>Whoever ended already is fine.</summary>
+    /// <summary>Ignores a process that has already exited.</summary>
     public static void Kill(int pid, string signal = "KILL")
     {
         using var kill = Process.Start(new ProcessStartInfo("kill", [$"-{signal}", $"{pid}"])
@@ -116,7 +115,7 @@ internal static class Programs
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            return ""; // it has just ended
+            return ""; // the process has just exited
         }
     }
 

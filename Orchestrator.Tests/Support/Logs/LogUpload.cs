@@ -9,7 +9,7 @@ internal sealed class LogUpload
 {
     private readonly StreamedContent content;
 
-    /// <summary>The manager's answer, at the end.</summary>
+    /// <summary>The manager's response, which arrives when the upload ends.</summary>
     public required Task<HttpResponseMessage> Answer { get; init; }
 
     public static async Task<LogUpload> OpenAsync(HttpClient client, string requestId, CancellationToken ct)
@@ -39,6 +39,6 @@ internal sealed class LogUpload
         content.Complete();
     }
 
-    /// <summary>The stream ends between two lines, in good order.</summary>
+    /// <summary>Closes the stream cleanly between two lines, without the end marker.</summary>
     public void BreakOff() => content.Complete();
 }

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orchestrator.Tests.Support.Networks;
 
-/// <summary>Writes questions and reads answers, apart from the product's own code.</summary>
+/// <summary>Encodes DNS queries and parses responses independently of the product's code.</summary>
 internal static class DnsMessages
 {
     internal const int A = 1;
@@ -29,10 +29,10 @@ internal static class DnsMessages
         return [.. message];
     }
 
-    /// <summary>The server's answer with these addresses.</summary>
-    internal static byte[] Reply(byte[] question, int reason, params string[] addresses)
+    /// <summary>Builds a response with these A records.</summary>
+    internal static byte[] Reply(byte[] query, int reason, params string[] addresses)
     {
-        var reply = new List<byte>(question);
+        var reply = new List<byte>(query);
         foreach (var address in addresses)
         {
             Add(reply, 0xc00c, A, 1, 0, 60, 4);

@@ -11,7 +11,7 @@ namespace Orchestrator.Tests.Support.Networks;
 
 /// <summary>
 /// Hosts on one bridge, each a network namespace with a <see cref="NodeNetwork"/>, and a client on another network. The
-/// lab plays the managers. All of it ends with this object.
+/// lab stands in for the managers. Disposing it removes everything.
 /// </summary>
 internal sealed class RouterLab : IAsyncDisposable
 {
@@ -19,10 +19,10 @@ internal sealed class RouterLab : IAsyncDisposable
     internal const string Client6 = "fd02::10";
     internal const string Network = "my_net";
 
-    private static int _made;
+    private static int _labCount;
 
     private readonly NetworkPrograms _programs = new(TimeProvider.System);
-    private readonly string _name = $"rl{Environment.ProcessId % 100000}x{Interlocked.Increment(ref _made)}";
+    private readonly string _name = $"rl{Environment.ProcessId % 100000}x{Interlocked.Increment(ref _labCount)}";
     private readonly List<LabTask> _tasks = [];
 
     internal List<LabHost> Hosts { get; } = [];
@@ -83,10 +83,10 @@ internal sealed class RouterLab : IAsyncDisposable
         return lab;
     }
 
-    /// <summary>What the managers say to all hosts, as it is; returns when it is in force.</summary>
+    /// <summary>Sends the current network configuration to all hosts and waits until they have applied it.</summary>
     internal Task TellAsync() => TellAsync([.. Hosts]);
 
-    /// <summary>The others hear nothing.</summary>
+    /// <summary>Sends the configuration only to these hosts.</summary>
     internal async Task TellAsync(params LabHost[] hosts)
     {
         foreach (var host in hosts)
@@ -130,7 +130,7 @@ internal sealed class RouterLab : IAsyncDisposable
             Subnet6 = $"fd00:{number}::/64", Gateway6 = $"fd00:{number}::1",
         };
 
-    /// <summary>With the virtual addresses 10.0.N.2 and fd00:N::2, N being the network's number.</summary>
+    /// <summary>Its virtual IPs are 10.0.N.X and fd00:N::X: N is the network number, X counts up from 100.</summary>
     internal void AddService(string name, string network, params PortConfig[] ports) =>
         Services[name] = new RoutedService
         {
@@ -146,7 +146,7 @@ internal sealed class RouterLab : IAsyncDisposable
             ],
         };
 
-    /// <summary>Starts a task whose port 80 tells who asks; it is told of, and joined as a process is.</summary>
+    /// <summary>Starts a task whose port 80 returns the client's address, and joins it like a process task.</summary>
     internal async Task<LabTask> StartAsync(int host, string service, params string[] networks)
     {
         var number = _tasks.Count + 11;
@@ -184,7 +184,7 @@ internal sealed class RouterLab : IAsyncDisposable
         return task;
     }
 
-    /// <summary>The task's node is lost: nobody there says good-bye to its clients.</summary>
+    /// <summary>Simulates the loss of the task's node: client connections get no FIN or RST.</summary>
     internal async Task CutAsync(LabTask task)
     {
         _tasks.Remove(task);
@@ -192,7 +192,7 @@ internal sealed class RouterLab : IAsyncDisposable
         await task.DisposeAsync();
     }
 
-    /// <summary>As when a host starts: its files are there, and nothing that its kernel had.</summary>
+    /// <summary>Simulates a reboot: the host keeps its files and loses its kernel state.</summary>
     internal async Task LoseKernelStateAsync(LabHost host)
     {
         Programs.Kill(Programs.With($"network-helper {host.Settings.DataDirectory}").Single());
@@ -203,7 +203,7 @@ internal sealed class RouterLab : IAsyncDisposable
         await RunAsync(host.Path, "nft", "flush", "ruleset");
     }
 
-    /// <returns>connections that the host's router knows</returns>
+    /// <returns>the conntrack entries of the host's router</returns>
     internal async Task<string> FlowsAsync(LabHost host) => await RunAsync(await RouterOfAsync(host), "conntrack", "-L");
 
     /// <returns>path of the network namespace that carries the host's networks</returns>
@@ -213,10 +213,10 @@ internal sealed class RouterLab : IAsyncDisposable
         return $"/run/netns/swarmnet-{inode}";
     }
 
-    /// <summary>One packet with data comes out of its window, as a late one does; it is sent again.</summary>
-    /// <param name="hook">where it passes in that namespace</param>
-    /// <param name="which">packets, as nft says it</param>
-    internal Task SpoilOneAsync(string space, string hook, string which) => _programs.RunAsync(
+    /// <summary>Moves one data packet out of the TCP window, like a late packet. The sender retransmits it.</summary>
+    /// <param name="hook">the netfilter hook that the packet passes in the namespace</param>
+    /// <param name="which">an nft expression that matches the packets</param>
+    internal Task CorruptOneAsync(string space, string hook, string which) => _programs.RunAsync(
         space, ["nft", "-f", "-"], $$"""
             table ip spoilt {
               chain passed { type filter hook {{hook}} priority 0;
@@ -226,7 +226,7 @@ internal sealed class RouterLab : IAsyncDisposable
 
             """, CancellationToken.None);
 
-    /// <summary>The daemon of a host is another one from here on.</summary>
+    /// <summary>Simulates a daemon restart on the host.</summary>
     internal static async Task RestartAsync(LabHost host, Func<NodeNetworkSettings, NodeNetworkSettings> settings)
     {
         await host.StopAsync();
@@ -242,7 +242,7 @@ internal sealed class RouterLab : IAsyncDisposable
         await Hosts[task.Row.Node - 1].Network.ReleaseAsync(task.Row.Id, CancellationToken.None);
     }
 
-    /// <returns>what the server says; or the error's name</returns>
+    /// <returns>the server's response, or the name of the error</returns>
     internal static async Task<string> AskAsync(NetworkSpace from, string address, int port)
     {
         var ip = IPAddress.Parse(address);
@@ -328,7 +328,7 @@ internal sealed class RouterLab : IAsyncDisposable
     private static string? SpaceOf(string process) => new FileInfo($"/proc/{process}/ns/net").LinkTarget;
 }
 
-/// <summary>A host of the lab, with the daemon's part that carries its networks.</summary>
+/// <summary>A lab host with the daemon's networking component.</summary>
 internal sealed class LabHost(int number, string space) : IDisposable
 {
     private static readonly ILoggerFactory Loggers = LoggerFactory.Create(logging => logging.AddSimpleConsole());
@@ -352,7 +352,7 @@ internal sealed class LabHost(int number, string space) : IDisposable
 
     internal NodeNetwork Network { get; private set; } = null!;
 
-    /// <summary>The helper runs on the host, whose name server is the lab's client: nobody else is ever asked.</summary>
+    /// <summary>The helper runs on the host. Its only name server is the lab client: no query leaves the lab.</summary>
     private static NodeNetworkSettings SettingsOf(string space)
     {
         var directory = Directory.CreateTempSubdirectory("swarmnet-router").FullName;
@@ -374,7 +374,7 @@ internal sealed class LabHost(int number, string space) : IDisposable
         _loop = Network.RunAsync(_life.Token);
     }
 
-    /// <summary>As when the daemon ends: the kernel keeps all that it has.</summary>
+    /// <summary>Simulates a daemon exit: the kernel state remains.</summary>
     internal async Task StopAsync()
     {
         await _life.CancelAsync();
@@ -382,7 +382,7 @@ internal sealed class LabHost(int number, string space) : IDisposable
         Network.Dispose();
     }
 
-    /// <summary>As when the host leaves its cluster, though its daemon knows nothing yet.</summary>
+    /// <summary>Simulates leaving the cluster, with a new daemon that has no network configuration yet.</summary>
     internal async Task RemoveAsync()
     {
         using var network = new NodeNetwork(Settings, TimeProvider.System, Loggers);
@@ -461,7 +461,7 @@ internal sealed class LabTask(RoutedTask row, Process process) : IAsyncDisposabl
             {
                 var buffer = new byte[100];
                 while (await client.ReceiveAsync(buffer, _life.Token) > 0)
-                    await client.SendAsync(Words(client.RemoteEndPoint!), _life.Token);
+                    await client.SendAsync(Response(client.RemoteEndPoint!), _life.Token);
             }
             catch (Exception e) when (e is OperationCanceledException or SocketException)
             {
@@ -476,8 +476,8 @@ internal sealed class LabTask(RoutedTask row, Process process) : IAsyncDisposabl
                 var buffer = new byte[100];
                 while (true)
                 {
-                    var asked = await server.ReceiveFromAsync(buffer, new IPEndPoint(IPAddress.IPv6Any, 0), _life.Token);
-                    await server.SendToAsync(Words(asked.RemoteEndPoint), asked.RemoteEndPoint, _life.Token);
+                    var request = await server.ReceiveFromAsync(buffer, new IPEndPoint(IPAddress.IPv6Any, 0), _life.Token);
+                    await server.SendToAsync(Response(request.RemoteEndPoint), request.RemoteEndPoint, _life.Token);
                 }
             }
             catch (OperationCanceledException)
@@ -486,7 +486,7 @@ internal sealed class LabTask(RoutedTask row, Process process) : IAsyncDisposabl
     }
 
     /// <summary><c>web.11 sees 192.0.2.10</c></summary>
-    private byte[] Words(EndPoint client)
+    private byte[] Response(EndPoint client)
     {
         var address = ((IPEndPoint)client).Address;
         return Encoding.UTF8.GetBytes($"{Row.Name} sees {(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)}");

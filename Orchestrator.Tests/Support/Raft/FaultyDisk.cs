@@ -10,7 +10,7 @@ internal sealed class FaultyDisk : ILogDisk
 
     public int Flushes => Volatile.Read(ref _flushes);
 
-    /// <summary>Called with what is to be done before each change of any kind; may throw.</summary>
+    /// <summary>Called with a description of the operation before each change; may throw.</summary>
     public Action<string> OnChange { get; set; } = _ => { };
 
     /// <summary>Called with the file before its bytes are written; may throw.</summary>

@@ -5,10 +5,10 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Support.Raft;
 
-/// <summary>A group of one that runs, with its loop awaited at the end.</summary>
+/// <summary>A running single-node Raft group. Disposing it awaits the node's loop.</summary>
 internal sealed class NodeBench : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly CancellationTokenSource _stop = new();
 
@@ -38,7 +38,7 @@ internal sealed class NodeBench : IAsyncDisposable
         return new NodeBench(RaftNode.Open(options, context), machine);
     }
 
-    /// <summary>With all that was committed before applied.</summary>
+    /// <summary>Returns once all previously committed entries are applied.</summary>
     public static async Task<NodeBench> StartAsync(
         RaftNodeOptions options, ILogDisk? disk = null, RecordingMachine? machine = null)
     {
@@ -56,21 +56,21 @@ internal sealed class NodeBench : IAsyncDisposable
     }
 
     public Task<Applied> ProposeAsync(string command, CancellationToken ct = default) =>
-        Node.ProposeAsync(Encoding.UTF8.GetBytes(command), ct).AsTask().WaitAsync(Patience, CancellationToken.None);
+        Node.ProposeAsync(Encoding.UTF8.GetBytes(command), ct).AsTask().WaitAsync(WaitTimeout, CancellationToken.None);
 
     public Task BarrierAsync() =>
-        Node.ReadBarrierAsync(default).AsTask().WaitAsync(Patience, CancellationToken.None);
+        Node.ReadBarrierAsync(default).AsTask().WaitAsync(WaitTimeout, CancellationToken.None);
 
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await Loop.WaitAsync(Patience);
+        await Loop.WaitAsync(WaitTimeout);
     }
 
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
-        await Loop.WaitAsync(Patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Loop.WaitAsync(WaitTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Node.DisposeAsync();
         _stop.Dispose();
     }

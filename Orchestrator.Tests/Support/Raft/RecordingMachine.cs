@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orchestrator.Tests.Support.Raft;
 
-/// <summary>A state machine whose state is all that it was ever given. It may be looked at while it changes.</summary>
+/// <summary>A state machine that records every applied command. It is safe to read while it changes.</summary>
 internal sealed class RecordingMachine : IStateMachine
 {
     private ImmutableSortedDictionary<ulong, string> _commands = ImmutableSortedDictionary<ulong, string>.Empty;
@@ -16,7 +16,7 @@ internal sealed class RecordingMachine : IStateMachine
 
     public int Restored { get; private set; }
 
-    /// <summary>Snapshots of it.</summary>
+    /// <summary>The number of snapshots captured.</summary>
     public int Taken { get; private set; }
 
     public Action<string> BeforeApply { get; init; } = _ => { };
@@ -31,7 +31,7 @@ internal sealed class RecordingMachine : IStateMachine
             : new Applied(index, null);
     }
 
-    /// <summary>Runs before a snapshot is written, on the thread that does it.</summary>
+    /// <summary>Runs on the writing thread before a snapshot is written.</summary>
     public Action BeforeWrite { get; init; } = () => { };
 
     public Action<IBufferWriter<byte>> CaptureSnapshot()

@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Support.Scheduling;
 
-/// <summary>Nodes, and services with a waiting task each.</summary>
+/// <summary>A store with nodes, and services that each have one pending task.</summary>
 internal sealed class SchedulerContent
 {
     private const int Part = 5000;
@@ -38,7 +38,7 @@ internal sealed class SchedulerContent
         _placed--;
     }
 
-    /// <summary>The time of the decision and of applying it.</summary>
+    /// <summary>Returns the time taken to schedule the tasks and apply the result.</summary>
     public TimeSpan PlaceAll()
     {
         var start = Stopwatch.GetTimestamp();
@@ -99,7 +99,7 @@ internal sealed class SchedulerContent
         Status = new Core.Model.TaskStatus { State = TaskState.Pending, Timestamp = Now },
     };
 
-    /// <summary>Spread over the alphabet as real ones are.</summary>
+    /// <summary>Distributed over the alphabet like real IDs.</summary>
     private static ServiceId ServiceIdOf(int number) =>
         new(string.Concat(Enumerable.Range(0, 25).Select(at => (char)('a' + (StableHash.Of($"{number} {at}") % 26)))));
 

@@ -3,7 +3,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Tests.Support.Security;
 
-/// <summary>A cluster's CA with identities made by it.</summary>
+/// <summary>A cluster CA that issues node identities.</summary>
 internal sealed class TestPki : IDisposable
 {
     public static readonly DateTimeOffset Now = new(2026, 3, 1, 12, 0, 0, TimeSpan.Zero);
@@ -31,7 +31,6 @@ internal sealed class TestPki : IDisposable
     public void Dispose() => Ca.Dispose();
 }
 
-/// <summary>A clock that shows one time.</summary>
 internal sealed class StoppedClock(DateTimeOffset now) : TimeProvider
 {
     public override DateTimeOffset GetUtcNow() => now;

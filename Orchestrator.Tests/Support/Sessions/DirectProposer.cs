@@ -3,27 +3,27 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Support.Sessions;
 
-/// <summary>Applies each command at once, in the place of a log. It can be held, and others can be faster.</summary>
+/// <summary>Applies commands directly, without Raft. Tests can pause it or inject competing writes.</summary>
 internal sealed class DirectProposer(StateStore store) : IProposer
 {
     private readonly Lock gate = new();
     private ulong index;
     private int proposals;
-    private Change[] faster = [];
+    private Change[] competing = [];
     private TaskCompletionSource open = Opened();
 
-    /// <summary>Commands that were proposed, held ones too.</summary>
+    /// <summary>The number of proposed commands, including paused ones.</summary>
     public int Proposals => Volatile.Read(ref proposals);
 
     public int MaxBytes { get; set; } = int.MaxValue;
 
-    /// <summary>Commands wait from now on.</summary>
+    /// <summary>Pauses commands until they are released.</summary>
     public void Hold() => Volatile.Write(ref open, new(TaskCreationOptions.RunContinuationsAsynchronously));
 
     public void Release() => Volatile.Read(ref open).TrySetResult();
 
-    /// <summary>These changes are applied just before the next command, as if someone else had been faster.</summary>
-    public void BeOvertakenBy(params Change[] changes) => faster = changes;
+    /// <summary>Applies these changes just before the next command, like a concurrent writer.</summary>
+    public void BeOvertakenBy(params Change[] changes) => competing = changes;
 
     public async ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct)
     {
@@ -33,15 +33,15 @@ internal sealed class DirectProposer(StateStore store) : IProposer
         await Volatile.Read(ref open).Task.WaitAsync(ct);
         lock (gate)
         {
-            var first = faster;
-            faster = [];
+            var first = competing;
+            competing = [];
             if (first.Length > 0)
                 store.Apply(++index, RecordSerializer.Serialize(Transaction.Of(first)));
             return store.Apply(++index, command);
         }
     }
 
-    /// <summary>Runs before the state is confirmed.</summary>
+    /// <summary>Runs as the read barrier.</summary>
     public Func<CancellationToken, Task> Barrier { get; set; } = _ => Task.CompletedTask;
 
     public ValueTask ReadBarrierAsync(CancellationToken ct) => new(Barrier(ct));

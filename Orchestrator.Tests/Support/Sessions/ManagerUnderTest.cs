@@ -46,26 +46,25 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
 
     public TestPki Pki { get; }
 
-    /// <summary>Of the newest leadership.</summary>
+    /// <summary>The dispatcher of the latest leader term.</summary>
     public Dispatcher Dispatcher { get; private set; }
 
-    /// <summary>What the endpoints are told of another manager that leads.</summary>
+    /// <summary>The leader address that the endpoints report when another manager leads.</summary>
     public string LeaderAddress { get; set; } = "";
 
-    /// <summary>What the agents are told of all managers.</summary>
+    /// <summary>The manager addresses sent to agents.</summary>
     public ImmutableArray<string> ManagerAddresses { get; set; } = [];
 
-    /// <summary>Nodes that are of the managers' group.</summary>
+    /// <summary>Nodes that are Raft members.</summary>
     public System.Collections.Concurrent.ConcurrentDictionary<NodeId, bool> Members { get; } = new();
 
-    /// <summary>Of the present leadership.</summary>
     public ulong Term { get; private set; }
 
-    /// <summary>What this manager knows of leaders of later terms.</summary>
+    /// <summary>Supplies notices about leaders of later terms.</summary>
     public Func<ulong, CancellationToken, Task<LeaderNotice?>> NextLeader { get; set; } =
         static (_, _) => Task.FromResult<LeaderNotice?>(null);
 
-    /// <summary>What the endpoints are told; null = this manager does not lead.</summary>
+    /// <summary>The dispatcher that the endpoints use; null if this manager is not the leader.</summary>
     public Dispatcher? Leading { get; set; }
 
     public StreamBroker? Streams { get; set; }
@@ -121,11 +120,10 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
 
     public void Update(IStoreObject changed) => Proposer.Apply(Change.Update(changed));
 
-    /// <summary>Waits until the state is as said.</summary>
-    public async Task<StateSnapshot> UntilAsync(Func<StateSnapshot, bool> isSo, CancellationToken ct)
+    public async Task<StateSnapshot> UntilAsync(Func<StateSnapshot, bool> condition, CancellationToken ct)
     {
         await foreach (var change in Store.WatchAsync(0, ct))
-            if (isSo(change.Snapshot))
+            if (condition(change.Snapshot))
                 return change.Snapshot;
         throw new AssertionException("the store is not watched to its end");
     }
@@ -150,7 +148,7 @@ internal sealed class ManagerUnderTest : IAsyncDisposable
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>The next leadership: everything that decides is made anew.</summary>
+    /// <summary>Starts the next leader term with a new dispatcher.</summary>
     public void LeadAgain()
     {
         stop.Dispose();

@@ -5,7 +5,7 @@ using Orchestrator.Tests.Support.Logs;
 
 namespace Orchestrator.Tests.Support.Sessions;
 
-/// <summary>The other end of a session, told by the test what to say.</summary>
+/// <summary>The agent side of a session. The test chooses the messages that it sends.</summary>
 internal sealed class ScriptedAgent : IAsyncDisposable
 {
     private readonly HttpClient client;
@@ -23,11 +23,11 @@ internal sealed class ScriptedAgent : IAsyncDisposable
 
     public SessionSettings Settings { get; private set; } = new();
 
-    /// <summary>Opens a session and reads the settings; says nothing yet.</summary>
+    /// <summary>Opens a session and reads the settings, without sending anything.</summary>
     public static Task<ScriptedAgent> OpenAsync(ManagerUnderTest manager, NodeIdentity node, CancellationToken ct) =>
         OpenAsync(manager.ClientOf(node), ct);
 
-    /// <param name="client">of one node at one manager; it is disposed with the session</param>
+    /// <param name="client">connects one node to one manager; disposed with the session</param>
     public static async Task<ScriptedAgent> OpenAsync(HttpClient client, CancellationToken ct)
     {
         var content = new StreamedContent();
@@ -42,7 +42,7 @@ internal sealed class ScriptedAgent : IAsyncDisposable
         return agent;
     }
 
-    /// <summary>Opens a session, says hello and reads the complete set.</summary>
+    /// <summary>Opens a session, sends the hello message and reads the complete assignment set.</summary>
     public static async Task<ScriptedAgent> ConnectAsync(ManagerUnderTest manager, NodeIdentity node, CancellationToken ct)
     {
         var agent = await OpenAsync(manager, node, ct);
@@ -51,7 +51,7 @@ internal sealed class ScriptedAgent : IAsyncDisposable
         return agent;
     }
 
-    /// <summary>The complete set.</summary>
+    /// <summary>The initial, complete assignment set.</summary>
     public AssignmentSet First { get; private set; } = new();
 
     public async Task SayAsync(AgentMessage message, CancellationToken ct) =>

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Orchestrator.Tests.Support.Sessions;
 
-/// <summary>A request body that is written while the answer is read.</summary>
+/// <summary>A request body that is written while the response is read.</summary>
 internal sealed class StreamedContent : HttpContent
 {
     private readonly TaskCompletionSource<Stream> output = new(TaskCreationOptions.RunContinuationsAsynchronously);

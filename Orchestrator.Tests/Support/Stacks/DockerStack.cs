@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Tests.Support.Stacks;
 
-/// <summary>A folder with Compose files, the commands that deploy them, and what Docker answered.</summary>
+/// <summary>A folder with Compose files, the commands that deploy them, and Docker's recorded results.</summary>
 internal sealed class DockerStack
 {
     public DockerStack(string path)
@@ -17,11 +17,11 @@ internal sealed class DockerStack
 
     public ImmutableArray<DockerCommand> Commands { get; }
 
-    /// <summary>What the cluster had at last; null when nothing was deployed.</summary>
+    /// <summary>The final cluster state; null if nothing was deployed.</summary>
     public JsonObject? State => System.IO.Path.Combine(Path, "golden", "state.json") is var file && File.Exists(file)
         ? Known(JsonNode.Parse(File.ReadAllText(file))!.AsObject()) : null;
 
-    /// <summary>Commands that make what must be there before.</summary>
+    /// <summary>Commands that create the stack's prerequisites.</summary>
     public string[] Setup => System.IO.Path.Combine(Path, "setup") is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
 
     private DockerCommand Read(string line, JsonNode result)
@@ -45,7 +45,7 @@ internal sealed class DockerStack
         return new DockerCommand(input, (int)result["exit"]! != 0, (string)result["stderr"]!, environment);
     }
 
-    /// <summary>Without what the engine chose, and what other requests decide.</summary>
+    /// <summary>Removes the values that the engine chose or that other requests determine.</summary>
     private static JsonObject Known(JsonObject state)
     {
         state.Remove("stack services");

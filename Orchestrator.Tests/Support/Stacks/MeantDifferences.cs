@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Support.Stacks;
 
-/// <summary>Where stacks of people's own files are meant to be others than docker makes of them, and why.</summary>
+/// <summary>Intended differences from Docker when deploying real-world Compose files, with reasons.</summary>
 internal static class MeantDifferences
 {
     private const string Env = "ContainerSpec > Env[";
@@ -32,7 +32,7 @@ internal static class MeantDifferences
         new("voting-upgrade", "networks > voting-upgrade_default", "the version before left it, and nobody is on it"),
     ];
 
-    /// <summary>Docker refuses them, and why they can be deployed here.</summary>
+    /// <summary>Stacks that Docker rejects and swarmnet deploys, with the reason.</summary>
     private static readonly Dictionary<string, string> ToDeploy = new()
     {
         ["config-changed"] = "only the cluster knows that the config has another content",
@@ -42,7 +42,7 @@ internal static class MeantDifferences
         ["versions-differ"] = "the specification has no versions",
     };
 
-    /// <summary>Docker deploys them, and why they are refused here.</summary>
+    /// <summary>Stacks that Docker deploys and swarmnet rejects, with the reason.</summary>
     private static readonly Dictionary<string, string> ToRefuse = new()
     {
         ["named-resources"] = "a volume without a path in the container can hold nothing",
@@ -52,16 +52,16 @@ internal static class MeantDifferences
     public static bool IsRefused(string name, bool byDocker) =>
         ToRefuse.ContainsKey(name) || (byDocker && !ToDeploy.ContainsKey(name));
 
-    /// <param name="found">a line that says where in the stack, and what it is and should be</param>
+    /// <param name="found">a difference: the path in the stack, and the expected and actual values</param>
     public static bool Has(string name, string found) =>
         All.Any(difference => (difference.Case == name || difference.Case == "*") && difference.IsIn(found));
 
-    /// <returns>those of the stack that none of the lines is about</returns>
+    /// <returns>the stack's intended differences that match none of the lines</returns>
     public static IEnumerable<string> Without(string name, string[] found) =>
         All.Where(difference => difference.Case == name && !found.Any(difference.IsIn)).Select(difference => difference.At);
 
-    /// <param name="Case">its folder; <c>*</c> = all</param>
-    /// <param name="At">part of the line that tells the difference</param>
+    /// <param name="Case">the stack's folder; <c>*</c> for all stacks</param>
+    /// <param name="At">a substring of the line that reports the difference</param>
     private sealed record MeantDifference(string Case, string At, string Reason)
     {
         public bool IsIn(string found) => found.Contains(At, StringComparison.Ordinal);

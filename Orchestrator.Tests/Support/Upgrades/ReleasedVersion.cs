@@ -17,7 +17,7 @@ internal static class ReleasedVersion
     /// <summary>Version 0.4: it has stack histories, project uploads and role probes, and reads format 17.</summary>
     public const string Fourth = "a9e4400";
 
-    /// <summary>Ignores the test where the binary cannot be had.</summary>
+    /// <summary>Skips the test if the binary has not been built.</summary>
     public static string Require(string commit)
     {
         var program = Path.Combine(Programs.RepositoryRoot, "artifacts", "released", commit, "swarmnet");

@@ -2,7 +2,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Tests.Unit.Api;
 
-/// <summary>Everything a client can get wrong is answered with a sentence that says what, and changes nothing.</summary>
+/// <summary>Invalid requests get an error that explains the problem, and change nothing.</summary>
 public sealed class BadInputTests
 {
     private ApiHost host = null!;
@@ -31,7 +31,7 @@ public sealed class BadInputTests
     [TestCase("""{"Labels":{"a":1}}""", 400, "Labels.a has a value of the wrong type")]
     [TestCase("""{"Mode":{"Global":{},"Replicated":{}},"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""", 400,
         "must specify only one service mode")]
-    public Task A_body_that_is_no_service_is_refused(string body, int status, string message) =>
+    public Task An_invalid_service_body_is_rejected(string body, int status, string message) =>
         RefusedAsync(body, status, message);
 
     [TestCase("a b")]
@@ -103,7 +103,7 @@ public sealed class BadInputTests
     [TestCase("\"Hostname\":\"h\"", "a hostname")]
     [TestCase("\"Hosts\":[\"10.0.0.1 b\"]", "extra hosts")]
     [TestCase("\"DNSConfig\":{\"Nameservers\":[\"10.0.0.1\"]}", "DNS settings")]
-    public Task A_network_of_another_is_taken_as_it_is(string member, string own) => RefusedAsync(
+    public Task A_shared_network_allows_no_own_settings(string member, string own) => RefusedAsync(
         """{"Name":"a","TaskTemplate":{"ContainerSpec":{"Image":"a","Labels":{"swarmnet.network-from":"b"},""" + member + "}}}",
         400, $"a task that shares another task's network cannot have {own} of its own");
 
@@ -219,7 +219,7 @@ public sealed class BadInputTests
         + "please upgrade your client to a newer version")]
     [TestCase("/nosuchroute", 404, "page not found")]
     [TestCase("/v1.41/nosuchroute", 404, "page not found")]
-    public async Task A_bad_question_is_refused(string path, int status, string message)
+    public async Task An_invalid_GET_request_is_rejected(string path, int status, string message)
     {
         var answer = await host.GetAsync(path);
         Check(answer, status, message);

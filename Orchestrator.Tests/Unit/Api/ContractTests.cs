@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Unit.Api;
 
 public sealed class ContractTests
 {
-    /// <summary>What a client reads or writes itself; nobody sends null for a member of the others.</summary>
+    /// <summary>Types that clients send. The other types never receive a null member.</summary>
     private static readonly Type[] Requests =
     [
         typeof(ServiceSpecDto), typeof(ServiceModeDto), typeof(ReplicatedModeDto), typeof(ReplicatedJobDto),
@@ -36,7 +36,7 @@ public sealed class ContractTests
     }
 
     [TestCaseSource(nameof(Requests))]
-    public void Null_is_taken_for_every_member_of_a_request(Type contract)
+    public void Null_is_accepted_for_every_member_of_a_request(Type contract)
     {
         var all = new JsonObject();
         foreach (var member in TypeInfo(contract).Properties)

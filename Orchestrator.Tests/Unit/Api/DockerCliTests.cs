@@ -5,7 +5,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Api;
 
-/// <summary>The stock docker client against this API. Skipped where there is none.</summary>
+/// <summary>Runs the stock docker client against this API. Skipped if it is not installed.</summary>
 [NUnit.Framework.Category("DockerCli")]
 public sealed class DockerCliTests
 {
@@ -49,7 +49,7 @@ public sealed class DockerCliTests
     }
 
     [Test]
-    public async Task Without_a_leader_docker_prints_its_own_sentence()
+    public async Task Without_a_leader_docker_prints_the_standard_Swarm_error()
     {
         host.Group.Status = FakeGroup.Of(null, FakeGroup.Member(FakeNode.Id.Value), FakeGroup.Member("m2", isReachable: false));
         host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "1 more must run");
@@ -75,7 +75,7 @@ public sealed class DockerCliTests
     }
 
     [Test]
-    public async Task An_image_is_pinned_by_what_the_manager_finds_in_the_registry()
+    public async Task An_image_is_pinned_to_the_digest_that_the_manager_resolves()
     {
         await using var registry = await RegistryServer.StartAsync();
         var first = registry.Push("app", "1", "linux/amd64", "linux/arm64");
@@ -120,8 +120,8 @@ public sealed class DockerCliTests
     public async Task A_create_that_waits_sees_its_tasks_run()
     {
         var waiting = RunAsync("service", "create", "--no-resolve-image", "--name", "web", "--update-monitor", "10ms", "app:1");
-        using var patience = new CancellationTokenSource(ApiHost.Patience);
-        await foreach (var change in host.Store.WatchAsync(0, patience.Token))
+        using var timeout = new CancellationTokenSource(ApiHost.Patience);
+        await foreach (var change in host.Store.WatchAsync(0, timeout.Token))
             if (change.Snapshot.ServiceNamed("web") is not null)
                 break;
         await host.AddTaskAsync(host.State.ServiceNamed("web")!, 1, TaskState.Running, FakeNode.Id.Value);
@@ -229,7 +229,7 @@ public sealed class DockerCliTests
     }
 
     [Test]
-    public async Task Secrets_and_configs_are_kept_and_a_stack_brings_its_own_twice()
+    public async Task Secrets_and_configs_are_stored_and_a_stack_with_both_redeploys()
     {
         var directory = Directory.CreateTempSubdirectory("swarmnet-secrets-").FullName;
         try
@@ -315,10 +315,10 @@ public sealed class DockerCliTests
         }
         using (process)
         {
-            using var patience = new CancellationTokenSource(ApiHost.Patience);
-            var output = process.StandardOutput.ReadToEndAsync(patience.Token);
-            var error = process.StandardError.ReadToEndAsync(patience.Token);
-            await process.WaitForExitAsync(patience.Token);
+            using var timeout = new CancellationTokenSource(ApiHost.Patience);
+            var output = process.StandardOutput.ReadToEndAsync(timeout.Token);
+            var error = process.StandardError.ReadToEndAsync(timeout.Token);
+            await process.WaitForExitAsync(timeout.Token);
             return new Finished(process.ExitCode, (await output).Trim(), (await error).Trim());
         }
     }

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Tests.Unit.Api;
 
-/// <summary>An answer is as new as what any manager confirmed, or it says that it cannot be.</summary>
+/// <summary>A response reflects every write that any manager confirmed, or the request fails.</summary>
 public sealed class FreshnessTests
 {
     private const string NoLeader = "The swarm does not have a leader. It's possible that too few managers are online. "
@@ -19,14 +19,14 @@ public sealed class FreshnessTests
     public async Task StopAsync() => await host.DisposeAsync();
 
     [Test]
-    public async Task What_was_confirmed_elsewhere_is_in_the_answer()
+    public async Task A_read_sees_writes_confirmed_by_other_managers()
     {
         host.Proposer.Barrier = _ => CreateNodeAsync("node2id");
         Assert.That((await host.GetAsync("/nodes")).Json.AsArray(), Has.Count.EqualTo(2));
     }
 
     [Test]
-    public async Task A_change_is_decided_on_what_was_confirmed_elsewhere()
+    public async Task A_write_sees_writes_confirmed_by_other_managers()
     {
         host.Proposer.Barrier = _ => CreateNodeAsync("node2id");
         Assert.That((await host.SendAsync("DELETE", "/nodes/node2id?force=1")).Status, Is.EqualTo(200));
@@ -34,7 +34,7 @@ public sealed class FreshnessTests
     }
 
     [Test]
-    public async Task Events_begin_behind_what_was_confirmed_before()
+    public async Task The_event_stream_starts_after_previously_confirmed_writes()
     {
         host.Proposer.Barrier = _ => CreateNodeAsync("node2id");
         using var response = await host.Client.GetAsync("/events", HttpCompletionOption.ResponseHeadersRead);
@@ -81,14 +81,14 @@ public sealed class FreshnessTests
     [TestCase("GET", "/networks/bridge?consistency=stale")]
     [TestCase("GET", "/swarm?consistency=stale")]
     [TestCase("POST", "/swarm/leave?force=1")]
-    public async Task Without_a_leader_the_rest_answers_at_once(string method, string path)
+    public async Task Without_a_leader_local_and_stale_requests_succeed(string method, string path)
     {
         host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "why");
         Assert.That((await host.SendAsync(method, path)).Status, Is.EqualTo(200));
     }
 
     [Test]
-    public async Task Without_a_leader_the_doctor_answers()
+    public async Task Without_a_leader_the_doctor_endpoint_responds()
     {
         host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "why");
         host.Node.Facts = new HostFacts
@@ -101,9 +101,9 @@ public sealed class FreshnessTests
         Assert.That(answer.Body, Does.Contain("3 managers, 1 reachable: 2 are needed"));
     }
 
-    /// <summary>What is added to this list must need nothing of the cluster's state, or confirm it itself.</summary>
+    /// <summary>An endpoint in this list must not need cluster state, or must run its own read barrier.</summary>
     [Test]
-    public void Only_these_endpoints_answer_without_the_managers()
+    public void Only_these_endpoints_skip_the_read_barrier()
     {
         var exempt = host.Endpoints.Where(endpoint => endpoint.Metadata.GetMetadata<AnswersAlways>() is not null)
             .Select(endpoint => endpoint.RoutePattern.RawText!.Split('/')[1]).Distinct().Order();
@@ -124,7 +124,7 @@ public sealed class FreshnessTests
     [TestCase("GET", "/nodes?consistency=eventual", "consistency: unknown value 'eventual': use 'strong'")]
     [TestCase("GET", "/nodes?consistency=stale&consistency=stale", "consistency: unknown value 'stale,stale'")]
     [TestCase("DELETE", "/services/web?consistency=stale", "consistency: 'stale' is only valid for reads")]
-    public async Task A_consistency_that_makes_no_sense_is_refused(string method, string path, string message)
+    public async Task An_invalid_consistency_is_rejected(string method, string path, string message)
     {
         var answer = await host.SendAsync(method, path);
         Assert.That(answer.Status, Is.EqualTo(400));
@@ -132,7 +132,7 @@ public sealed class FreshnessTests
     }
 
     [Test]
-    public async Task Managers_that_do_not_answer_are_waited_for_no_longer_than_five_seconds()
+    public async Task The_read_barrier_times_out_after_five_seconds()
     {
         var time = new FakeTimeProvider();
         var asked = new TaskCompletionSource<CancellationToken>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -152,7 +152,7 @@ public sealed class FreshnessTests
     }
 
     [Test]
-    public async Task A_change_that_a_former_leader_decided_is_told_from_one_that_others_made()
+    public async Task A_change_rejected_after_a_leader_change_reports_that_cause()
     {
         host.Proposer.Refusal = new Refusal(RefusalKind.Stale, "leadership");
         var answer = await host.PostAsync("/services/create", """{"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""");

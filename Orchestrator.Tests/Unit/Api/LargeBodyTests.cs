@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Tests.Unit.Api;
 
-/// <summary>Clients that send much, or send it slowly.</summary>
+/// <summary>Large and slow request bodies.</summary>
 public sealed class LargeBodyTests
 {
     private const string Create = "POST /services/create HTTP/1.1\r\nHost: x\r\n";
@@ -26,28 +26,28 @@ public sealed class LargeBodyTests
         for (var sent = 0; sent <= RequestBody.Limit; sent += 0x10000)
             await SendAsync(socket, chunk);
         await SendAsync(socket, "0\r\n\r\nGET /_ping HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-        var answers = await ReadToEndAsync(socket);
-        Assert.That(answers, Does.StartWith("HTTP/1.1 413 "));
-        Assert.That(answers, Does.Contain("HTTP/1.1 200 OK").And.EndsWith("OK"));
+        var responses = await ReadToEndAsync(socket);
+        Assert.That(responses, Does.StartWith("HTTP/1.1 413 "));
+        Assert.That(responses, Does.Contain("HTTP/1.1 200 OK").And.EndsWith("OK"));
     }
 
     [Test]
-    public async Task Large_bodies_wait_for_a_place_once_too_many_are_in_memory()
+    public async Task Large_bodies_wait_for_a_slot_once_too_many_are_in_memory()
     {
-        using var places = new RequestBodyLimiter();
-        var taken = Enumerable.Range(0, RequestBodyLimiter.Count).Select(_ => places.None()).ToList();
-        foreach (var place in taken)
-            await place.TakeAsync(CancellationToken.None);
-        using var other = places.None();
+        using var limiter = new RequestBodyLimiter();
+        var taken = Enumerable.Range(0, RequestBodyLimiter.Count).Select(_ => limiter.None()).ToList();
+        foreach (var slot in taken)
+            await slot.TakeAsync(CancellationToken.None);
+        using var other = limiter.None();
         var waiting = other.TakeAsync(CancellationToken.None).AsTask();
         Assert.That(waiting.IsCompleted, Is.False);
         taken[0].Dispose();
         await waiting.WaitAsync(ApiHost.Patience);
-        taken.ForEach(place => place.Dispose());
+        taken.ForEach(slot => slot.Dispose());
     }
 
     [Test]
-    public async Task A_large_body_gives_its_place_back()
+    public async Task A_large_body_releases_its_slot()
     {
         var service = "{\"Unknown\":\"" + new string('a', 2 * RequestBody.Small) + "\"}";
         for (var i = 0; i < 2 * RequestBodyLimiter.Count; i++)

@@ -4,14 +4,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Tests.Unit.Api;
 
 /// <summary>
-/// What the docker client and a real engine said to each other, kept in <c>Testdata/docker-api</c>: the same questions
-/// get the same answers here. What is not available here is taken out of them,
-/// and what the recorded engine was too old for.
+/// Replays exchanges between the docker client and a real engine from <c>Testdata/docker-api</c> and expects the same
+/// responses. The recordings omit features that swarmnet lacks and those that the recorded engine was too old for.
 /// </summary>
 public sealed class RecordedExchangeTests
 {
-    /// <summary>Told by an engine, and of no use to a client here.</summary>
-    private static readonly string[] NotHere = ["GoVersion", "GitCommit", "BuildTime", "Experimental"];
+    /// <summary>Fields that an engine reports but that are of no use to a swarmnet client.</summary>
+    private static readonly string[] IgnoredFields = ["GoVersion", "GitCommit", "BuildTime", "Experimental"];
 
     private ApiHost host = null!;
 
@@ -35,18 +34,18 @@ public sealed class RecordedExchangeTests
     private static IEnumerable<TestCaseData> Specs() => Cases("service-specs.jsonl");
 
     [TestCaseSource(nameof(Exchanges))]
-    public async Task The_answer_is_the_recorded_one(JsonNode recorded)
+    public async Task The_response_matches_the_recording(JsonNode recorded)
     {
         await host.CreateServiceAsync("use2");
         var body = recorded["body"] is JsonObject json ? json.ToJsonString() : (string?)recorded["body"];
-        var answer = await host.SendAsync((string)recorded["method"]!, (string)recorded["target"]!, body);
-        Assert.That(answer.Status, Is.EqualTo((int)recorded["status"]!), answer.Body);
+        var response = await host.SendAsync((string)recorded["method"]!, (string)recorded["target"]!, body);
+        Assert.That(response.Status, Is.EqualTo((int)recorded["status"]!), response.Body);
         if (recorded["answer"]?["message"] is { } message)
-            Assert.That(answer.Message, Does.StartWith((string)message!));
+            Assert.That(response.Message, Does.StartWith((string)message!));
         else if (recorded["answer"]?["text"] is { } text)
-            Assert.That(answer.Body, Is.EqualTo((string)text!));
+            Assert.That(response.Body, Is.EqualTo((string)text!));
         else if (recorded["answer"] is { } shape)
-            Assert.That(Missing(shape, answer.Json, ""), Is.Empty);
+            Assert.That(Missing(shape, response.Json, ""), Is.Empty);
     }
 
     [TestCaseSource(nameof(Specs))]
@@ -71,8 +70,8 @@ public sealed class RecordedExchangeTests
         await host.ApplyAsync(Change.Create(ApiHost.SampleNode("worker1id", "worker1")));
         var task = await PopulateAsync();
         var recorded = JsonNode.Parse(await ReadAsync("shapes.json"))![kind]!;
-        var answer = await host.GetAsync("/v1.50" + path.Replace("TASK", task, StringComparison.Ordinal));
-        Assert.That(Missing(recorded, answer.Json, kind), Is.Empty);
+        var response = await host.GetAsync("/v1.50" + path.Replace("TASK", task, StringComparison.Ordinal));
+        Assert.That(Missing(recorded, response.Json, kind), Is.Empty);
     }
 
     private async Task<string> PopulateAsync()
@@ -103,10 +102,10 @@ public sealed class RecordedExchangeTests
         return task.Id.Value;
     }
 
-    /// <summary>Members of the recorded answer that the other lacks, or has with another type. Lists by their first item.</summary>
+    /// <summary>Recorded members that are missing or have another type. Lists are compared by first item.</summary>
     private static IEnumerable<string> Missing(JsonNode? recorded, JsonNode? shown, string path) => recorded switch
     {
-        JsonObject map => map.Where(member => !NotHere.Contains(member.Key))
+        JsonObject map => map.Where(member => !IgnoredFields.Contains(member.Key))
             .SelectMany(member => shown is JsonObject other && other.ContainsKey(member.Key)
                 ? Missing(member.Value, other[member.Key], $"{path}.{member.Key}")
                 : [$"{path}.{member.Key}"]),

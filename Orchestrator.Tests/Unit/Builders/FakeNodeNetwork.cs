@@ -3,13 +3,13 @@ using Orchestrator.NodeAgent.Networks;
 
 namespace Orchestrator.Tests.Unit.Builders;
 
-/// <summary>A node's networks in memory: notes what it is told, and does what the test says.</summary>
+/// <summary>An in-memory node network that records its calls and is controlled by the test.</summary>
 internal sealed class FakeNodeNetwork : INodeNetwork
 {
     private readonly Lock _lock = new();
     private NodeNetworking _description = new();
-    private ulong _inForce;
-    private ulong _taken;
+    private ulong _applied;
+    private ulong _received;
 
     public NodeNetworking Description
     {
@@ -26,7 +26,7 @@ internal sealed class FakeNodeNetwork : INodeNetwork
         get
         {
             lock (_lock)
-                return _inForce;
+                return _applied;
         }
     }
 
@@ -34,10 +34,10 @@ internal sealed class FakeNodeNetwork : INodeNetwork
 
     public ImmutableArray<ServiceId> TakeDemand() => [];
 
-    /// <summary>What it takes is in force at once; else when the test calls <see cref="Enforce"/>.</summary>
+    /// <summary>Applies each update immediately. If false, the test calls <see cref="Enforce"/>.</summary>
     public bool IsQuick { get; set; } = true;
 
-    /// <summary>Runs before a task's networks are made ready; may throw or wait.</summary>
+    /// <summary>Runs before a task's networks are prepared; may throw or wait.</summary>
     public Func<TaskNetworks, CancellationToken, Task> BeforePrepare { get; set; } = static (_, _) => Task.CompletedTask;
 
     public ConcurrentQueue<NetworkSet> Taken { get; } = new();
@@ -46,7 +46,7 @@ internal sealed class FakeNodeNetwork : INodeNetwork
 
     public ConcurrentQueue<TaskId> Released { get; } = new();
 
-    /// <summary>The newest word.</summary>
+    /// <summary>The most recently published tasks.</summary>
     public ImmutableArray<PublishedTask> Published { get; private set; } = [];
 
     public void NoteNoSession()
@@ -57,20 +57,20 @@ internal sealed class FakeNodeNetwork : INodeNetwork
     {
         lock (_lock)
         {
-            _taken = set.ResultsIn;
+            _received = set.ResultsIn;
             if (set.Complete)
-                _inForce = 0;
+                _applied = 0;
         }
         Taken.Enqueue(set);
         if (IsQuick)
             Enforce();
     }
 
-    /// <summary>All that was taken is in force.</summary>
+    /// <summary>Marks all received updates as applied.</summary>
     public void Enforce()
     {
         lock (_lock)
-            _inForce = _taken;
+            _applied = _received;
         Changed();
     }
 
@@ -96,7 +96,7 @@ internal sealed class FakeNodeNetwork : INodeNetwork
         return Task.CompletedTask;
     }
 
-    /// <summary>Ends of networks that the engine's containers have.</summary>
+    /// <summary>The network endpoints of the engine's containers.</summary>
     public ImmutableArray<string> Endpoints { get; set; } = [];
 
     public Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct) => Task.FromResult(Endpoints);

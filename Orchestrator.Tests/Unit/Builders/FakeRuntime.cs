@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.Tests.Unit.Builders;
 
-/// <summary>A container runtime in memory that does what the test tells it to.</summary>
+/// <summary>An in-memory container runtime controlled by the test.</summary>
 internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
 {
     private readonly ConcurrentDictionary<string, ContainerObservation> _containers = new();
@@ -23,13 +23,13 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     /// <summary>What a container looks like when it has started.</summary>
     public Func<ContainerObservation, ContainerObservation> OnStart { get; set; } = static container => container;
 
-    /// <summary>Stop signals are answered with this exit code; null = only the kill ends it.</summary>
+    /// <summary>The exit code of a stopped container.</summary>
     public int StopCode { get; set; } = 143;
 
-    /// <summary>Said of every task that is prepared; empty for nothing.</summary>
+    /// <summary>A notice reported for every prepared task; empty for none.</summary>
     public string Notice { get; set; } = "";
 
-    /// <summary>Of commands in containers.</summary>
+    /// <summary>Supplies the results of commands executed in containers.</summary>
     public Func<string, ExecResult> Answer { get; set; } = static _ => new ExecResult(0, "");
 
     public bool SendsEvents { get; set; } = true;
@@ -40,7 +40,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
 
     public ConcurrentDictionary<TaskId, RuntimeTask> Prepared { get; } = new();
 
-    /// <summary>What it was told to keep, each time.</summary>
+    /// <summary>The networks to keep, one entry per call.</summary>
     public ConcurrentQueue<ImmutableArray<RuntimeNetwork>> KeptNetworks { get; } = new();
 
     /// <summary>The cluster's networks by the engine's ids.</summary>
@@ -60,7 +60,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     public int CountOf(string call) =>
         _calls.Count(made => made == call || made.StartsWith(call + " ", StringComparison.Ordinal));
 
-    /// <summary>Something happens to a container without anybody's call.</summary>
+    /// <summary>Changes a container without a runtime call.</summary>
     public void Change(TaskId task, Func<ContainerObservation, ContainerObservation> change, string member = "")
     {
         var id = ContainerIdOf(task, member);
@@ -71,7 +71,7 @@ internal sealed class FakeRuntime(TimeProvider clock) : IContainerRuntime
     public void Exit(TaskId task, int? code, string member = "") => Change(
         task, container => container with { State = ContainerState.Exited, ExitCode = code, Pid = 0 }, member);
 
-    /// <summary>Somebody else deletes it.</summary>
+    /// <summary>Simulates an external deletion of the container.</summary>
     public void Lose(TaskId task, string member = "")
     {
         _containers.TryRemove(ContainerIdOf(task, member), out _);

@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Builders;
 /// <summary>Objects of a cluster with networks, put into a <see cref="ControlPlane"/> one by one.</summary>
 internal static class NetworkedPlane
 {
-    /// <summary>With the network <c>ingress</c>.</summary>
+    /// <summary>Creates a cluster that has the <c>ingress</c> network.</summary>
     public static ControlPlane Create()
     {
         var plane = new ControlPlane();
@@ -14,7 +14,7 @@ internal static class NetworkedPlane
         return plane;
     }
 
-    /// <summary>A node that carries networks, at 192.0.2.NUMBER.</summary>
+    /// <summary>A node with networking support, at 192.0.2.NUMBER.</summary>
     public static Node AddNetworkedNode(this ControlPlane plane, string name, int number) =>
         plane.AddNode(name, node => node with
         {
@@ -23,7 +23,7 @@ internal static class NetworkedPlane
             Description = node.Description with { Networking = new NodeNetworking() },
         });
 
-    /// <param name="networks">names; none and <paramref name="publishes"/>: it is on <c>ingress</c></param>
+    /// <param name="networks">network names; <paramref name="publishes"/> alone attaches only <c>ingress</c></param>
     public static ServiceId AddNetworkedService(
         this ControlPlane plane, string name, bool publishes = false, params string[] networks) =>
         plane.AddService(name, 0, spec => spec with
@@ -57,7 +57,7 @@ internal static class NetworkedPlane
     private static ServiceSpec SpecOf(this StateSnapshot state, ServiceId service) =>
         state.Revision(service, state.Service(service)!.Revision)!.Spec;
 
-    /// <summary>No state comes twice, so no address does.</summary>
+    /// <summary>Addresses are derived from the state index, so they are unique.</summary>
     private static IEnumerable<NetworkAddress> NewAddresses(this ControlPlane plane, ServiceSpec spec) =>
         plane.State.NetworksOf(spec).Select(network => new NetworkAddress
         {

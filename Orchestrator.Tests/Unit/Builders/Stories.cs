@@ -2,7 +2,7 @@ using Orchestrator.Tests.Unit.Rules;
 
 namespace Orchestrator.Tests.Unit.Builders;
 
-/// <summary>Texts in a folder of <c>Testdata</c> that must read as they are played. <c>REWRITE=1</c> writes them anew.</summary>
+/// <summary>Golden scenario files in <c>Testdata</c>. <c>REWRITE=1</c> regenerates them.</summary>
 internal static class Stories
 {
     public static IEnumerable<string> Names(string folder) => Directory.EnumerateFiles(PathOf(folder), "*.txt")

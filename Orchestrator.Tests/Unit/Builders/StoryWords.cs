@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Orchestrator.Tests.Unit.Builders;
 
-/// <summary>A story's command, taken apart.</summary>
+/// <summary>Parses and runs the commands of a golden scenario file.</summary>
 internal static class StoryWords
 {
-    /// <summary>Carries out the commands, and puts what comes of each in the place of what came the last time.</summary>
+    /// <summary>Runs the commands and replaces the recorded output of each with its new output.</summary>
     /// <param name="output">what <paramref name="act"/> writes to</param>
     public static string Play(string text, StringBuilder output, Action<string[]> act)
     {
@@ -20,7 +20,7 @@ internal static class StoryWords
         return output.ToString();
     }
 
-    /// <summary>Words between spaces; quotes keep spaces.</summary>
+    /// <summary>Splits on spaces, except inside quotes.</summary>
     public static string[] Of(string line)
     {
         var words = new List<string>();

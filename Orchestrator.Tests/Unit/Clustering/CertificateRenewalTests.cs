@@ -15,16 +15,16 @@ internal sealed class CertificateRenewalTests
         await using var rig = new AgentRig(age: TestPki.Lifetime * 0.9);
         var manager = await rig.AddManagerAsync();
         var old = rig.Identity.Current;
-        var mayAnswer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var mayRespond = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         manager.Other = async context =>
         {
-            await mayAnswer.Task;
-            await AnswerAsync(rig, context);
+            await mayRespond.Task;
+            await RespondAsync(rig, context);
         };
         rig.Start(manager.Address);
         var first = await manager.SessionAsync();
 
-        mayAnswer.SetResult();
+        mayRespond.SetResult();
 
         await first.Ended.WaitAsync(TimeSpan.FromSeconds(20));
         var second = await manager.SessionAsync();
@@ -34,13 +34,13 @@ internal sealed class CertificateRenewalTests
     }
 
     [Test]
-    public async Task A_node_that_is_to_have_another_role_renews_its_certificate_until_it_has_it()
+    public async Task After_a_role_change_a_node_renews_until_its_certificate_has_the_role()
     {
         await using var rig = new AgentRig();
         var manager = await rig.AddManagerAsync();
-        var asked = 0;
-        manager.Other = context => AnswerAsync(
-            rig, context, Interlocked.Increment(ref asked) < 3 ? NodeRole.Worker : NodeRole.Manager);
+        var requests = 0;
+        manager.Other = context => RespondAsync(
+            rig, context, Interlocked.Increment(ref requests) < 3 ? NodeRole.Worker : NodeRole.Manager);
         rig.Start(manager.Address);
         var first = await manager.SessionAsync();
 
@@ -50,19 +50,19 @@ internal sealed class CertificateRenewalTests
         await first.Ended.WaitAsync(TimeSpan.FromSeconds(20));
         Assert.That((await manager.SessionAsync()).Peer!.Role, Is.EqualTo(NodeRole.Manager));
         Assert.That(rig.Saved.Single(), Is.SameAs(rig.Identity.Current), "the same role again is no news");
-        Assert.That(asked, Is.EqualTo(3));
+        Assert.That(requests, Is.EqualTo(3));
     }
 
     [Test]
-    public async Task A_node_in_its_right_role_asks_for_nothing()
+    public async Task A_node_with_the_desired_role_requests_no_renewal()
     {
         await using var rig = new AgentRig();
         var manager = await rig.AddManagerAsync();
-        var asked = 0;
+        var requests = 0;
         manager.Other = context =>
         {
-            Interlocked.Increment(ref asked);
-            return AnswerAsync(rig, context);
+            Interlocked.Increment(ref requests);
+            return RespondAsync(rig, context);
         };
         manager.Settings = new SessionSettings { Role = NodeRole.Worker };
         rig.Start(manager.Address);
@@ -72,10 +72,10 @@ internal sealed class CertificateRenewalTests
         await session.SendAsync(Tests.Support.Builders.Assignments.Complete(1, Tests.Support.Builders.Assignments.Of()));
 
         await session.HearAsync(Tests.Support.Builders.Assignments.Id(1), TaskState.Running);
-        Assert.That(asked, Is.Zero);
+        Assert.That(requests, Is.Zero);
     }
 
-    private static async Task AnswerAsync(AgentRig rig, HttpContext context, NodeRole role = NodeRole.Worker)
+    private static async Task RespondAsync(AgentRig rig, HttpContext context, NodeRole role = NodeRole.Worker)
     {
         using var body = new MemoryStream();
         await context.Request.Body.CopyToAsync(body);

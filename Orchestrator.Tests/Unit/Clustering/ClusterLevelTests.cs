@@ -5,7 +5,7 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>What is refused while a manager is older, and who is named.</summary>
+/// <summary>Features are rejected while a manager runs an older version, and the error names that manager.</summary>
 public sealed class ClusterLevelTests
 {
     private StateStore _store = null!;
@@ -39,13 +39,13 @@ public sealed class ClusterLevelTests
         Member("host1", 5), Member("host2", 4), Member("host3", 4));
 
     [Test]
-    public void A_manager_that_is_away_is_named_when_no_other_is_older() => Refuses(
+    public void An_unreachable_manager_is_named_when_no_other_is_older() => Refuses(
         "networks are not available yet: manager host3 (node host3) cannot be reached, and may run an older version of "
             + "swarmnet; bring each unreachable manager back with this version, or demote it, to enable the feature automatically",
         Member("host1", 5), Member("host2", 5), Member("host3", 0));
 
     [Test]
-    public void Between_the_last_upgrade_and_the_new_level_one_is_told_to_wait() => Refuses(
+    public void While_the_level_is_being_raised_the_error_suggests_a_retry() => Refuses(
         "networks are not available yet: all managers support the feature and are enabling it; try again in a "
             + "moment",
         Member("host1", 5), Member("host2", 5));

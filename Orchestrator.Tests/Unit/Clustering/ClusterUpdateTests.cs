@@ -11,7 +11,7 @@ public sealed class ClusterUpdateTests
     [TestCase("--overcommit 0.1", "\"Labels\":{\"a\":\"b\",\"swarmnet.overcommit\":\"0.1\"}")]
     [TestCase("--suspect-after 5s --down-after 90s", "\"Labels\":{\"a\":\"b\",\"swarmnet.down-after\":\"1m30s\",\"swarmnet.suspect-after\":\"5s\"}")]
     [TestCase("--reschedule-after never", "\"Labels\":{\"a\":\"b\",\"swarmnet.reschedule-after\":\"never\"}")]
-    public async Task What_is_named_changes_and_the_rest_is_sent_back_as_it_was(string line, string labels)
+    public async Task Only_the_given_settings_change(string line, string labels)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarm", Swarm).On("POST /swarm/update", "");
         var outcome = await CliRun.RunAsync(daemon, ["update", .. line.Split(' ')]);
@@ -25,7 +25,7 @@ public sealed class ClusterUpdateTests
     [TestCase("--strategy best", "best")]
     [TestCase("--overcommit 10", "expected a number from 0 to 9")]
     [TestCase("--down-after soon", "invalid --down-after: \"soon\" is not a duration")]
-    public async Task What_makes_no_sense_is_refused_and_nothing_is_sent(string line, string message)
+    public async Task Invalid_flags_are_rejected_and_no_update_is_sent(string line, string message)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarm", Swarm);
         var outcome = await CliRun.RunAsync(daemon, ["update", .. line.Split(' ', StringSplitOptions.RemoveEmptyEntries)]);

@@ -7,7 +7,7 @@ using Orchestrator.Tests.Support.Security;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>Who is taken into the managers' group, who is not, and what each is told.</summary>
+/// <summary>Admission of managers to the Raft group, and the errors for rejected requests.</summary>
 [CancelAfter(120_000)]
 public sealed class GroupAdmissionTests
 {
@@ -53,7 +53,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task Asked_twice_it_is_taken_in_once()
+    public async Task A_repeated_join_request_adds_the_member_once()
     {
         var group = await JoinAsync(Joiner, Request);
         Assert.That(group.Incarnation, Is.EqualTo(Founder.Node.Status.Membership.Incarnation));
@@ -80,18 +80,18 @@ public sealed class GroupAdmissionTests
     [TestCase("0.0.0.0:2377", "not an address")]
     [TestCase("[::]:2377", "not an address")]
     [TestCase("host.example:2377", "not an address")]
-    public Task An_address_that_nobody_can_use_is_refused(string address, string text) =>
+    public Task An_unusable_address_is_rejected(string address, string text) =>
         RefusesAsync(Joiner, Request with { Address = address }, text);
 
     [Test]
-    public Task Nobody_is_not_a_member() => RefusesAsync(Joiner, Request with { MemberId = 0 }, "0 is not a valid member ID");
+    public Task Member_ID_0_is_rejected() => RefusesAsync(Joiner, Request with { MemberId = 0 }, "0 is not a valid member ID");
 
     [Test]
     public Task Another_incarnation_is_refused() =>
         RefusesAsync(Joiner, Request with { Incarnation = Request.Incarnation + 1 }, "another incarnation");
 
     [Test]
-    public async Task What_the_leader_cannot_reach_is_refused_and_says_from_where()
+    public async Task A_node_that_the_leader_cannot_reach_is_rejected()
     {
         var request = Request;
         await Joiner.StopAsync();
@@ -120,7 +120,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task A_host_whose_join_has_failed_takes_the_place_of_what_that_try_has_left()
+    public async Task A_retried_join_replaces_the_member_left_by_the_failed_attempt()
     {
         await JoinAsync(Joiner, Request);
         var port = Joiner.EndPoint.Port;
@@ -133,7 +133,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task Workers_nodes_that_are_to_be_workers_and_removed_nodes_are_refused()
+    public async Task Workers_demoted_nodes_and_removed_nodes_are_rejected()
     {
         await RefusesAsync(Host(NodeRole.Worker), Request, "with a manager certificate");
         await RefusesAsync(Host(NodeRole.Manager), Request, "was removed from the cluster");
@@ -142,7 +142,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task The_group_is_described_only_to_who_is_to_be_a_manager_still()
+    public async Task Only_nodes_with_the_manager_role_can_query_the_group()
     {
         var group = await Joiner.Client.AskAsync([Founder.Address], default);
         Assert.That(group.Incarnation, Is.EqualTo(Request.Incarnation));
@@ -153,7 +153,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task Who_cannot_read_the_log_is_told_which_version_can()
+    public async Task A_node_with_an_old_log_format_is_rejected_with_the_required_version()
     {
         await Founder.ChangeAsync(state => Change.Update(state.Node(Founder.NodeId)! with
         {
@@ -165,7 +165,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task Who_was_removed_is_told_so_even_with_a_workers_certificate()
+    public async Task A_removed_member_gets_the_removed_error_even_with_a_worker_certificate()
     {
         await JoinAsync(Joiner, Request);
         await Founder.SetRoleAsync(Joiner.NodeId, NodeRole.Worker);
@@ -176,7 +176,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task Fifteen_are_enough()
+    public async Task A_sixteenth_manager_is_rejected()
     {
         for (var id = 1; id < ManagerCount.Most; id++)
         {
@@ -188,7 +188,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task A_follower_names_the_leader_and_whoever_asks_goes_there()
+    public async Task A_follower_redirects_a_joining_manager_to_the_leader()
     {
         await Joiner.StopAsync();
         await Joiner.StartAsync([Founder]);
@@ -199,7 +199,7 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task Without_a_leader_the_search_ends_and_says_what_it_heard()
+    public async Task Without_a_leader_discovery_times_out_and_reports_the_responses()
     {
         var time = new FakeTimeProvider();
         var client = new GroupClient(Founder.Connector, time) { Chance = new Chance(() => 0) };
@@ -214,11 +214,11 @@ public sealed class GroupAdmissionTests
     }
 
     [Test]
-    public async Task A_directory_that_holds_a_member_asks_nobody()
+    public async Task An_existing_member_restarts_without_a_join_request()
     {
         await Joiner.StopAsync();
         await Joiner.StartAsync([Founder]);
-        // Else its next life, which is told of nobody, may not know where the founder is: that says so itself, later.
+        // Otherwise the joiner, restarted without peers, may lack the founder's address, which is committed later.
         await Eventually.True("it has the founder's address in its log", () => Joiner.Node.Status is var status
             && status.AppliedIndex >= status.CommitIndex
             && status.Committed.Members.Any(member => member.Address == Founder.Address));

@@ -45,7 +45,7 @@ internal sealed class JoinClientTests
     }
 
     [Test]
-    public async Task A_wrong_secret_is_refused_in_the_managers_words()
+    public async Task A_wrong_secret_is_rejected_with_the_managers_message()
     {
         var manager = await ManagerAsync(status: StatusCodes.Status403Forbidden);
 
@@ -81,7 +81,7 @@ internal sealed class JoinClientTests
     }
 
     [Test]
-    public async Task A_host_that_says_nothing_is_unreachable_in_four_seconds()
+    public async Task An_unresponsive_host_times_out_after_four_seconds()
     {
         using var socket = new TcpListener(IPAddress.Loopback, 0);
         socket.Start();
@@ -109,7 +109,7 @@ internal sealed class JoinClientTests
     }
 
     [Test]
-    public async Task What_is_no_address_is_said_to_be_none()
+    public async Task An_invalid_manager_address_is_reported()
     {
         var problem = await ProblemAsync("not an address", _token);
 
@@ -128,7 +128,7 @@ internal sealed class JoinClientTests
     }
 
     [Test]
-    public async Task A_garbled_answer_is_not_a_managers()
+    public async Task A_garbled_response_is_reported_as_not_a_manager()
     {
         var manager = await ManagerAsync(answer: [0xc1]);
 
@@ -161,7 +161,7 @@ internal sealed class JoinClientTests
     }
 
     [Test]
-    public async Task A_node_says_that_it_leaves()
+    public async Task A_leaving_node_sends_a_leave_request()
     {
         var manager = await _rig.AddManagerAsync();
         PathString path = default;
@@ -272,11 +272,11 @@ internal sealed class JoinClientTests
             await context.Request.Body.CopyToAsync(body);
             context.Response.StatusCode = status;
             if (hangs)
-                Answer(context.Request.Path, body.ToArray());
+                Respond(context.Request.Path, body.ToArray());
             else if (status != 200)
                 await context.Response.WriteAsync("no such token");
             else
-                await context.Response.Body.WriteAsync(answer ?? Answer(context.Request.Path, body.ToArray()));
+                await context.Response.Body.WriteAsync(answer ?? Respond(context.Request.Path, body.ToArray()));
             if (hangs)
                 await Task.Delay(TimeSpan.FromSeconds(30), TimeProvider.System, context.RequestAborted)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -284,7 +284,7 @@ internal sealed class JoinClientTests
         return manager;
     }
 
-    private byte[] Answer(PathString path, byte[] body)
+    private byte[] Respond(PathString path, byte[] body)
     {
         var peer = new PeerIdentity(new NodeId(IdSource.Secure.Next()), NodeRole.Worker, _rig.Pki.ClusterId);
         string request;

@@ -8,7 +8,7 @@ namespace Orchestrator.Tests.Unit.Clustering;
 /// <summary>When the cluster's level rises, and how far.</summary>
 public sealed class LevelDecisionTests
 {
-    /// <param name="others">of each other manager the format that it reads; 0: not connected here; - before it: this one's
+    /// <param name="others">the log format of each other manager; 0: no inbound connection; prefix -: this manager's
     /// messages do not reach it</param>
     [TestCase(5, "", 4, 5, Description = "a manager alone")]
     [TestCase(5, "5 5", 4, 5)]
@@ -19,15 +19,15 @@ public sealed class LevelDecisionTests
     [TestCase(4, "5 5", 4, null, Description = "the leader itself is the older one")]
     [TestCase(7, "6 9", 4, 6, Description = "as far as all know")]
     [TestCase(7, "6 9", 6, null)]
-    public void The_level_is_what_every_manager_reads(int own, string others, int level, int? expected) =>
+    public void The_level_is_the_newest_common_format(int own, string others, int level, int? expected) =>
         Assert.That(LevelDecision.Next(Status(own, others), State(level, "n1")), Is.EqualTo(expected));
 
     [Test]
-    public void A_cluster_that_is_only_being_made_stays_as_it_is() =>
+    public void A_cluster_that_is_still_being_created_keeps_its_level() =>
         Assert.That(LevelDecision.Next(Status(5, ""), State(4, "a former manager")), Is.Null);
 
     [Test]
-    public void One_that_the_leader_has_not_looked_at_yet_is_unknown() =>
+    public void A_member_without_a_peer_status_blocks_a_level_change() =>
         Assert.That(LevelDecision.Next(Status(5, "5") with { Peers = [] }, State(4, "n1")), Is.Null);
 
     private static MemberStatus Status(int own, string others)

@@ -10,7 +10,7 @@ using Membership = Orchestrator.Raft.Algorithm.Membership;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>A manager that was off until its certificate expired makes a new one.</summary>
+/// <summary>A manager whose certificate expired while it was down issues itself a new one.</summary>
 public sealed class ManagerCertificateTests
 {
     private const string Address = "10.0.0.1:2377";
@@ -37,7 +37,7 @@ public sealed class ManagerCertificateTests
     }
 
     [Test]
-    public void One_of_three_that_has_no_snapshot_and_hears_of_nobody_reads_the_key_in_its_log()
+    public void An_isolated_manager_without_a_snapshot_renews_with_the_CA_key_in_its_log()
     {
         WriteLog();
         var identity = new LiveIdentity(_founder.Identity);
@@ -81,7 +81,7 @@ public sealed class ManagerCertificateTests
         new() { NodeId = identity.Current.NodeId.Value, AdvertiseAddress = Address, Manager = isManager }, identity,
         _context);
 
-    /// <summary>The founding command as it comes to a member: durable, and not known to be committed.</summary>
+    /// <summary>Writes the cluster's first command as a follower has it: durable, not known to be committed.</summary>
     private void WriteLog()
     {
         var node = _founder.Identity.NodeId;

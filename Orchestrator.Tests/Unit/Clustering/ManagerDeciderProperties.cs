@@ -8,21 +8,21 @@ using ForAll = FsCheck.NUnit.PropertyAttribute;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>Any group with a quorum comes to rest where it should, and no step of its own takes the quorum away.</summary>
+/// <summary>Any group with a quorum converges, and no membership change by the leader loses the quorum.</summary>
 public sealed class ManagerDeciderProperties
 {
-    private const int MostSteps = 60;
+    private const int MaxSteps = 60;
 
     [ForAll(MaxTest = 3000, Replay = SeededProperties.Replay)]
-    public void Every_group_comes_to_rest_without_losing_its_quorum(int seed)
+    public void Every_group_converges_without_losing_its_quorum(int seed)
     {
         var view = RandomView(new Random(seed));
         var margin = Margin(view);
         if (margin < 0)
-            return; // nobody leads: nobody decides
+            return; // without a quorum there is no leader
         for (var i = 0; ; i++)
         {
-            Assert.That(i, Is.LessThan(MostSteps), "it never comes to rest");
+            Assert.That(i, Is.LessThan(MaxSteps), "it never comes to rest");
             if (ManagerDecider.Next(view) is not { } step || step is ManagerStep.Wait)
                 break;
             var next = view.After(step);
@@ -32,10 +32,10 @@ public sealed class ManagerDeciderProperties
             Assert.That(next.Membership.Voters(), Is.GreaterThanOrEqualTo(1), $"{step}");
             view = next;
         }
-        AssertAtRest(view);
+        AssertConverged(view);
     }
 
-    private static void AssertAtRest(ManagerView view)
+    private static void AssertConverged(ManagerView view)
     {
         foreach (var member in view.Membership.Members)
         {

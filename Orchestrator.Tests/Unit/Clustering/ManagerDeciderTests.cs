@@ -7,11 +7,11 @@ using static Orchestrator.Tests.Unit.Clustering.ManagerViews;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>Who becomes a manager, who stops being one, and in which order.</summary>
+/// <summary>Which Raft members are promoted or removed, and in which order.</summary>
 public sealed class ManagerDeciderTests
 {
     [Test]
-    public void A_group_that_is_as_it_should_be_is_left_alone()
+    public void A_converged_group_needs_no_step()
     {
         Assert.That(ManagerDecider.Next(Voters(1)), Is.Null);
         Assert.That(ManagerDecider.Next(Voters(1, 2, 3)), Is.Null);
@@ -28,14 +28,14 @@ public sealed class ManagerDeciderTests
     }
 
     [Test]
-    public void A_learner_whose_node_is_not_wanted_any_more_goes_without_a_vote()
+    public void A_learner_of_a_demoted_or_removed_node_is_removed_without_promotion()
     {
         Assert.That(Story(Voters(1).WithLearner(2, "n2").Demoted(2)), Is.EqualTo("-2"));
         Assert.That(Story(Voters(1).WithLearner(2, "n2", isReachable: false).Gone(2)), Is.EqualTo("-2"));
     }
 
     [Test]
-    public void A_demoted_manager_and_one_whose_node_was_removed_go()
+    public void Members_of_demoted_or_removed_nodes_are_removed()
     {
         Assert.That(Story(Voters(1, 2, 3).Demoted(2)), Is.EqualTo("-2"));
         Assert.That(Story(Voters(1, 2, 3).Away(3).Gone(3)), Is.EqualTo("-3"));
@@ -51,15 +51,15 @@ public sealed class ManagerDeciderTests
     }
 
     [Test]
-    public void Who_cannot_be_reached_goes_first_which_makes_room_for_the_others() =>
+    public void Unreachable_members_are_removed_first_to_keep_the_quorum() =>
         Assert.That(Story(Voters(1, 2, 3).Away(3).Demoted(2, 3)), Is.EqualTo("-3, -2"));
 
     [Test]
-    public void A_new_manager_gets_its_vote_before_an_old_one_goes() =>
+    public void A_new_manager_is_promoted_before_an_old_one_is_removed() =>
         Assert.That(Story(Voters(1, 2, 3).WithLearner(4, "n4").Demoted(2)), Is.EqualTo("+4, -2"));
 
     [Test]
-    public void A_leader_that_is_to_go_hands_over_and_the_next_one_removes_it()
+    public void A_demoted_leader_transfers_leadership_and_is_then_removed()
     {
         Assert.That(Story(Voters(1, 2, 3).Demoted(1)), Is.EqualTo("hand over, -1"));
         Assert.That(Story(Voters(1, 2).Demoted(1)), Is.EqualTo("hand over, -1"));
@@ -93,7 +93,7 @@ public sealed class ManagerDeciderTests
     }
 
     [Test]
-    public void Rows_show_where_managers_are_and_nothing_for_others()
+    public void Only_node_rows_of_members_have_a_manager_address()
     {
         var view = Voters(1, 2).Gone(2);
         view = view with
@@ -122,15 +122,14 @@ public sealed class ManagerDeciderTests
     }
 
     [Test]
-    public void A_node_with_two_members_shows_the_one_that_is_there()
+    public void A_node_with_two_members_shows_the_reachable_one()
     {
         var rows = ManagerRows.Differing(Voters(1, 2, 3).Away(3).WithLearner(4, "n3"), default);
         Assert.That(rows.Single(row => row.Id.Value == "n3").ManagerAddress, Is.EqualTo("10.0.0.4:2377"));
     }
 
-    /// <summary>What the leader takes from its status.</summary>
     [Test]
-    public void A_view_counts_links_and_how_far_learners_are()
+    public void A_view_derives_reachable_and_caught_up_members_from_the_status()
     {
         var members = Voters(1, 2, 3).Membership;
         var status = new MemberStatus

@@ -18,7 +18,7 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>A manager as a daemon puts it together, over several lives: real time, real disk, real TLS.</summary>
+/// <summary>A restartable manager, wired as in the daemon, with a real clock, disk and TLS.</summary>
 internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAsyncDisposable
 {
     private readonly LiveIdentity _identity = new(identity);
@@ -31,7 +31,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
 
     public NodeId NodeId => identity.NodeId;
 
-    /// <summary>Newest of the log that this host reads, from its next life on.</summary>
+    /// <summary>The newest log format that this host supports. Takes effect at the next start.</summary>
     public int Format { get; set; } = Transaction.CurrentFormat;
 
     public RaftNode Node { get; private set; } = null!;
@@ -51,7 +51,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
     /// <summary>True when this host has learned that it was removed.</summary>
     public Task<bool> Removed { get; private set; } = Task.FromResult(false);
 
-    /// <summary>The first of a group.</summary>
+    /// <summary>Bootstraps a new Raft group.</summary>
     public async Task FoundAsync()
     {
         await ListenAsync(port: 0);
@@ -59,10 +59,10 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
         await Node.LeadAsync(_stop.Token);
     }
 
-    /// <summary>Becomes a manager, or goes on as the one it was.</summary>
-    /// <param name="managers">whom it asks</param>
+    /// <summary>Joins as a new manager, or restarts as the existing member.</summary>
+    /// <param name="managers">the managers to contact</param>
     /// <param name="port">0: any</param>
-    /// <param name="joins">false: its life ends before it asks to be taken in</param>
+    /// <param name="joins">false: sends no join request, as if the host stopped before that</param>
     public async Task StartAsync(ManagerHost[] managers, int port = 0, bool joins = true)
     {
         var known = managers.Select(manager => manager.Address).ToArray();
@@ -73,7 +73,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
             await entry.JoinAsync(default);
     }
 
-    /// <summary>Only the door is open, and nobody is at home.</summary>
+    /// <summary>Opens the cluster port without starting Raft.</summary>
     public async Task ListenAsync(int port)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -115,7 +115,7 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
 
     public void Wipe() => Directory.Delete(directory, recursive: true);
 
-    /// <summary>Decides on the newest row until nobody was faster.</summary>
+    /// <summary>Proposes a change based on the latest state, and retries on conflict.</summary>
     public async Task ChangeAsync(Func<StateSnapshot, Change> decide)
     {
         while (true)
@@ -186,14 +186,14 @@ internal sealed class ManagerHost(NodeIdentity identity, string directory) : IAs
                 }
                 catch (OperationCanceledException) when (leadership.Lost.IsCancellationRequested)
                 {
-                    // The next one may come.
+                    // Leadership was lost; wait for the next term.
                 }
             }
         }
         catch (Exception e) when (e is OperationCanceledException
             or ProposalException { Failure: ProposalFailure.ShuttingDown })
         {
-            // The end of this life.
+            // The host is stopping.
         }
     }
 }

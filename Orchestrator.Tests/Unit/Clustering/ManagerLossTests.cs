@@ -5,14 +5,14 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>Which managers the others can do without.</summary>
+/// <summary>Which managers can be demoted without a loss of quorum.</summary>
 public sealed class ManagerLossTests
 {
     private const string Last = "attempting to demote the last manager of the swarm";
     private const string Quorum = "can't remove member from the raft: this would result in a loss of quorum";
 
     /// <param name="group">
-    /// managers by number: 1+ reachable, 1- not, 1~ without a vote yet, 1? no member yet, 1x being demoted
+    /// managers by number: 1+ reachable, 1- unreachable, 1~ learner, 1? not yet a member, 1x being demoted
     /// </param>
     [TestCase("1+", "1", Last)]
     [TestCase("1+ 2+", "2", null)]
@@ -29,7 +29,7 @@ public sealed class ManagerLossTests
     [TestCase("1+ 2x", "1", Last, Description = "both at once")]
     [TestCase("1+ 2+ 3x", "2", null)]
     [TestCase("1+ 2- 3x", "1", Quorum, Description = "only the one that is away would be left")]
-    public void A_manager_may_go_if_the_others_can_decide_without_it(string group, string gone, string? refusal)
+    public void A_manager_can_be_demoted_if_the_rest_keep_a_quorum(string group, string gone, string? refusal)
     {
         var refused = RefusalOf(group, gone, force: false);
         Assert.That(refused, refusal is null ? Is.Null : Does.StartWith(refusal));
@@ -52,7 +52,7 @@ public sealed class ManagerLossTests
             + "use swarmnet node demote --force only if the unreachable managers will never return"));
 
     [Test]
-    public void The_decision_rests_on_the_managers_that_stay()
+    public void A_demotion_requires_the_remaining_managers_to_be_unchanged()
     {
         var (state, group) = Read("1+ 2+ 3x");
         var required = ManagerLoss.Decide(state, group, state.Node(new NodeId("m2"))!, force: false);

@@ -6,7 +6,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>Who counts as a manager, whatever its certificate says.</summary>
+/// <summary>Which nodes count as managers, regardless of their certificates.</summary>
 public sealed class ManagerRecognitionTests
 {
     private static readonly Member Self = new(new MemberId(1), "self", "", Votes: true);
@@ -17,11 +17,11 @@ public sealed class ManagerRecognitionTests
     [TestCase(NodeRole.Manager, true)]
     [TestCase(NodeRole.Worker, false)]
     [TestCase(null, false)]
-    public void Whoever_is_no_member_is_what_its_row_says(NodeRole? role, bool expected) =>
+    public void A_non_member_has_the_role_in_its_node_row(NodeRole? role, bool expected) =>
         Assert.That(Has(Status(Alone, Alone), role), Is.EqualTo(expected));
 
     [Test]
-    public void A_member_is_a_manager_until_its_removal_is_agreed_on()
+    public void A_member_is_a_manager_until_its_removal_is_committed()
     {
         Assert.That(Has(Status(Both, Both), NodeRole.Worker), Is.True);
         Assert.That(Has(Status(Alone, Both), NodeRole.Worker), Is.True);
@@ -29,7 +29,7 @@ public sealed class ManagerRecognitionTests
     }
 
     [Test]
-    public void Who_follows_nobody_that_it_knows_may_be_behind_and_turns_nobody_away()
+    public void A_manager_without_a_known_leader_may_be_stale_and_rejects_no_peer()
     {
         Assert.That(Has(Status(Alone, Alone) with { Leader = MemberId.None }, null), Is.True);
         Assert.That(Has(Status(Alone, Alone) with { Leader = new MemberId(99) }, NodeRole.Worker), Is.True);

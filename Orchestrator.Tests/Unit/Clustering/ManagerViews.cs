@@ -4,10 +4,10 @@ using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>Groups in a few letters: member 1 is of node n1, and so on.</summary>
+/// <summary>Builds Raft group views. Member 1 belongs to node n1, and so on.</summary>
 internal static class ManagerViews
 {
-    /// <summary>Voters of nodes that are to be managers and can be reached; member 1 leads.</summary>
+    /// <summary>Reachable voters whose nodes have the manager role. The first is the leader.</summary>
     public static ManagerView Voters(params ulong[] ids) => new()
     {
         Self = new MemberId(ids[0]),
@@ -39,7 +39,7 @@ internal static class ManagerViews
         CaughtUp = view.CaughtUp.Except(ids.Select(id => new MemberId(id))),
     };
 
-    /// <summary>The node is to be a worker.</summary>
+    /// <summary>Sets the desired role of the nodes to worker.</summary>
     public static ManagerView Demoted(this ManagerView view, params ulong[] ids) => view with
     {
         Nodes = view.Nodes.SetItems(ids.Select(id => KeyValuePair.Create($"n{id}", view.Nodes[$"n{id}"] with
@@ -51,7 +51,7 @@ internal static class ManagerViews
     /// <summary>The node was removed from the cluster.</summary>
     public static ManagerView Gone(this ManagerView view, ulong id) => view with { Nodes = view.Nodes.Remove($"n{id}") };
 
-    /// <summary>What the step makes of the group. A hand-over goes to the first other voter that can be reached.</summary>
+    /// <summary>Applies the step. Leadership is transferred to the first other reachable voter.</summary>
     public static ManagerView After(this ManagerView view, ManagerStep step) => step switch
     {
         ManagerStep.Promote promoted => view with { Membership = view.Membership.Promote(promoted.Member.Id) },
@@ -65,7 +65,7 @@ internal static class ManagerViews
         _ => view,
     };
 
-    /// <summary>Steps until there is none, as words: <c>+2</c> promoted, <c>-2</c> removed, <c>hand over</c>, <c>wait</c>.</summary>
+    /// <summary>Lists all steps: <c>+2</c> promoted, <c>-2</c> removed, <c>hand over</c>, <c>wait</c>.</summary>
     public static string Story(ManagerView view)
     {
         var words = new List<string>();

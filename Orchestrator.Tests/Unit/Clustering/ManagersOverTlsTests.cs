@@ -5,7 +5,7 @@ using Orchestrator.Tests.Support.Security;
 
 namespace Orchestrator.Tests.Unit.Clustering;
 
-/// <summary>Hosts become managers, stop being some, lose their disks and move.</summary>
+/// <summary>Managers join, are demoted, lose their disks and change their addresses.</summary>
 [CancelAfter(120_000)]
 public sealed class ManagersOverTlsTests
 {
@@ -33,7 +33,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task A_founder_and_two_that_join_are_three_managers_and_one_may_fail()
+    public async Task Three_managers_tolerate_the_failure_of_one()
     {
         await StartAsync(3);
         var rows = Founder.Store.Current.Nodes;
@@ -45,7 +45,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task A_demoted_manager_learns_it_and_a_demoted_leader_hands_over_first()
+    public async Task A_demoted_follower_and_a_demoted_leader_both_detect_their_removal()
     {
         await StartAsync(3);
         await Founder.SetRoleAsync(_hosts[2].NodeId, NodeRole.Worker);
@@ -58,21 +58,21 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task One_that_was_removed_while_it_was_away_learns_it_when_it_comes_back()
+    public async Task A_manager_removed_while_down_detects_its_removal_after_a_restart()
     {
         await StartAsync(3);
-        var away = _hosts[2];
-        var member = away.Member;
-        await away.StopAsync();
-        await Founder.SetRoleAsync(away.NodeId, NodeRole.Worker);
+        var offline = _hosts[2];
+        var member = offline.Member;
+        await offline.StopAsync();
+        await Founder.SetRoleAsync(offline.NodeId, NodeRole.Worker);
         await UntilVotersAsync(Founder, _hosts[1]);
-        await away.StartAsync([]);
-        Assert.That(away.Member, Is.EqualTo(member), "it comes as the one it was");
-        Assert.That(await away.Removed.WaitAsync(Eventually.Patience), Is.True);
+        await offline.StartAsync([]);
+        Assert.That(offline.Member, Is.EqualTo(member), "it comes as the one it was");
+        Assert.That(await offline.Removed.WaitAsync(Eventually.Patience), Is.True);
     }
 
     [Test]
-    public async Task One_that_lost_its_disk_comes_back_as_another_member_and_its_former_one_is_removed()
+    public async Task A_wiped_manager_rejoins_as_a_new_member_and_the_old_member_is_removed()
     {
         await StartAsync(3);
         var (wiped, port) = (_hosts[2], _hosts[2].EndPoint.Port);
@@ -86,7 +86,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task One_that_moved_tells_the_others_its_new_address()
+    public async Task A_manager_reports_its_new_address_to_its_peers()
     {
         await StartAsync(3);
         var (moved, former) = (_hosts[2], _hosts[2].Address);
@@ -101,7 +101,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task A_node_may_be_a_manager_again_after_it_was_none()
+    public async Task A_demoted_node_can_be_promoted_again()
     {
         await StartAsync(2);
         var other = _hosts[1];
@@ -115,7 +115,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task One_that_was_killed_before_it_was_taken_in_goes_on_where_it_was()
+    public async Task A_manager_stopped_before_admission_resumes_with_the_same_member_ID()
     {
         await StartAsync(1);
         var late = new ManagerHost(_pki.Manager(TimeProvider.System.GetUtcNow()), _directory.Child("late"));
@@ -130,7 +130,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task One_that_joins_late_gets_a_log_of_many_messages()
+    public async Task A_late_joiner_receives_a_log_that_spans_many_messages()
     {
         await StartAsync(1);
         for (var i = 0; i < 10; i++)
@@ -167,7 +167,7 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task While_a_manager_is_older_nothing_passes_that_it_cannot_read()
+    public async Task Proposals_that_an_older_manager_cannot_read_are_rejected()
     {
         await StartAsync(2, format: Formats.Lowest);
         var guarded = new LevelGuard(Founder.Store, Founder.Node);
@@ -180,14 +180,14 @@ public sealed class ManagersOverTlsTests
     }
 
     [Test]
-    public async Task A_node_that_has_ended_was_not_removed()
+    public async Task A_stopped_node_is_not_reported_as_removed()
     {
         await StartAsync(1);
         await Founder.Node.DisposeAsync();
         Assert.That(await Founder.Removed.WaitAsync(Eventually.Patience), Is.False);
     }
 
-    /// <summary>What the one knows the other to read.</summary>
+    /// <summary>The log format that one host has on record for the other.</summary>
     private static int? Read(ManagerHost one, ManagerHost other) =>
         one.Node.Status.Peers.FirstOrDefault(peer => peer.Member.Id == other.Member)?.Format;
 
@@ -205,7 +205,7 @@ public sealed class ManagersOverTlsTests
             _hosts.TrueForAll(other => host.Store.Current.Node(other.NodeId)?.ManagerAddress == other.Address)));
     }
 
-    /// <summary>Waits until these are the managers, all with a vote, and all of them know it.</summary>
+    /// <summary>Waits until each of these hosts sees exactly these hosts as voters.</summary>
     private static async Task UntilVotersAsync(params ManagerHost[] hosts)
     {
         var expected = hosts.Select(host => host.Member).Order().ToArray();

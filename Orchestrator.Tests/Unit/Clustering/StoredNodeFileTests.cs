@@ -13,7 +13,7 @@ public sealed class StoredNodeFileTests
     public void RemoveDirectory() => Directory.Delete(directory, recursive: true);
 
     [Test]
-    public void What_is_saved_is_loaded_and_what_is_removed_is_gone()
+    public void The_node_file_is_saved_loaded_and_removed()
     {
         var file = new StoredNodeFile(directory);
         Assert.That(file.Load(), Is.Null);

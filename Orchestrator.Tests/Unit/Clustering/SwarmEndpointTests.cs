@@ -14,7 +14,7 @@ public sealed class SwarmEndpointTests
     public async Task StopAsync() => await host.DisposeAsync();
 
     [Test]
-    public async Task Init_passes_on_what_was_asked_and_answers_the_bare_id()
+    public async Task Init_forwards_the_request_and_returns_the_bare_node_ID()
     {
         var answer = await host.PostAsync("/v1.50/swarm/init", """
             {"ListenAddr":"0.0.0.0:2377","AdvertiseAddr":"10.0.0.1","DataPathAddr":"","DataPathPort":0,"ForceNewCluster":false,
@@ -49,7 +49,7 @@ public sealed class SwarmEndpointTests
     [TestCase("""{"DataPathAddr":"0.0.0.0"}""", 400, "DataPathAddr: must be a specific address")]
     [TestCase("""{"DataPathAddr":"10.0.0.1:4789"}""", 400, "DataPathAddr: '10.0.0.1:4789' is neither an IP address nor")]
     [TestCase("""{"Availability":"x"}""", 400, "invalid Availability")]
-    public async Task Init_refuses_what_it_cannot_do(string body, int status, string message)
+    public async Task Init_rejects_invalid_or_unsupported_settings(string body, int status, string message)
     {
         var answer = await host.PostAsync("/swarm/init", body);
         Assert.That(answer.Status, Is.EqualTo(status));
@@ -101,7 +101,7 @@ public sealed class SwarmEndpointTests
     }
 
     [Test]
-    public async Task Leaving_is_for_members_and_for_managers_only_by_force()
+    public async Task Leave_requires_membership_and_on_a_manager_requires_force()
     {
         Assert.That((await host.SendAsync("POST", "/swarm/leave")).Message, Is.EqualTo("This node is not part of a swarm"));
         await host.AsManagerAsync();
@@ -117,16 +117,16 @@ public sealed class SwarmEndpointTests
     [TestCase(3, 0, "participating as a manager. 2 managers would remain, 2 reachable: none may fail. Use `--force`")]
     [TestCase(5, 0, "4 managers would remain, 4 reachable: 1 may fail. Use `--force`")]
     [TestCase(5, 1, "4 managers would remain, 3 reachable: none may fail. Use `--force`")]
-    public async Task Leaving_says_what_it_costs_the_managers(int managers, int away, string told)
+    public async Task Leave_reports_its_effect_on_the_quorum(int managers, int down, string expected)
     {
         await host.AsManagerAsync();
         host.Group.Status = FakeGroup.Of(FakeNode.Id.Value, [FakeGroup.Member(FakeNode.Id.Value), .. Enumerable.Range(2, managers - 1)
-            .Select(number => FakeGroup.Member($"m{number}", isReachable: number <= managers - away))]);
-        Assert.That((await host.SendAsync("POST", "/swarm/leave")).Message, Does.Contain(told));
+            .Select(number => FakeGroup.Member($"m{number}", isReachable: number <= managers - down))]);
+        Assert.That((await host.SendAsync("POST", "/swarm/leave")).Message, Does.Contain(expected));
     }
 
     [Test]
-    public async Task Settings_change_and_what_is_left_out_stays()
+    public async Task An_update_keeps_omitted_settings()
     {
         await host.AsManagerAsync();
         var answer = await UpdateAsync("", """

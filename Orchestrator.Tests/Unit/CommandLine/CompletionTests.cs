@@ -18,9 +18,9 @@ public sealed class CompletionTests
             Assert.Ignore($"{program} is not installed");
         await process!.StandardInput.WriteAsync(script);
         process.StandardInput.Close();
-        var complaint = await process.StandardError.ReadToEndAsync();
+        var errors = await process.StandardError.ReadToEndAsync();
         await process.WaitForExitAsync();
-        Assert.That(process.ExitCode, Is.Zero, complaint);
+        Assert.That(process.ExitCode, Is.Zero, errors);
     }
 
     private static Process? Start(string program)
@@ -71,7 +71,7 @@ public sealed class CompletionTests
     [TestCase("join-token |", "manager worker")]
     [TestCase("nonsense |", "")]
     [TestCase("--nonsense |", "")]
-    public async Task What_may_come_next_is_listed_live(string line, string expected)
+    public async Task Completions_include_commands_flags_and_live_object_names(string line, string expected)
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services", """[{"ID":"1","Spec":{"Name":"web"}},{"ID":"2","Spec":{"Name":"db","Labels":{"com.docker.stack.namespace":"shop"}}}]""")
@@ -79,7 +79,7 @@ public sealed class CompletionTests
             .On("GET /secrets", """[{"ID":"1","Spec":{"Name":"password"}}]""")
             .On("GET /hooks", """[{"ID":"1","Spec":{"Name":"alarm"}}]""")
             .On("GET /nodes", """[{"ID":"n","Description":{"Hostname":"node1"}}]""");
-        // A busy machine may take longer for an answer than a shell's user would wait.
+        // The fake clock disables the completion timeout, which a busy machine could exceed.
         var outcome = await CliRun.RunAsync(
             context => context with { Clock = new FakeTimeProvider() },
             ["-H", daemon.Address, "__complete", "--", .. line.Split(' ').Select(word => word.TrimEnd('|'))]);

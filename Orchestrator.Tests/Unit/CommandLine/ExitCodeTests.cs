@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.CommandLine;
 
-/// <summary>What goes wrong, and how the process tells it.</summary>
+/// <summary>The CLI's error messages and exit codes.</summary>
 [TestFixture]
 public sealed class ExitCodeTests
 {
@@ -23,11 +23,11 @@ public sealed class ExitCodeTests
     [TestCase(503, "You are attempting to leave the swarm. Use `--force`", 4, "swarmnet leave --force")]
     [TestCase(503, "You are attempting to leave the swarm as a manager. Use `--force`", 4, "swarmnet node demote self")]
     [TestCase(500, "The swarm does not have a leader.", 5, "majority of the managers")]
-    public async Task A_refusal_has_its_exit_code_and_a_way_on(int status, string message, int exitCode, string told)
+    public async Task An_API_error_has_an_exit_code_and_a_hint(int status, string message, int exitCode, string text)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("DELETE /nodes/x", $$"""{"message":"{{message}}"}""", status).On("GET /nodes", "[]");
         var outcome = await CliRun.RunAsync(daemon, "node", "rm", "x");
-        Assert.That(outcome.Error, Does.StartWith("Error: ").And.Contains(told));
+        Assert.That(outcome.Error, Does.StartWith("Error: ").And.Contains(text));
         Assert.That(outcome.Out, Is.Empty);
         Assert.That(outcome.ExitCode, Is.EqualTo(exitCode));
     }
@@ -49,7 +49,7 @@ public sealed class ExitCodeTests
     }
 
     [Test]
-    public async Task A_daemon_that_does_not_run_is_told_with_the_way_to_start_it()
+    public async Task An_unreachable_daemon_is_reported_with_the_command_to_start_it()
     {
         var outcome = await CliRun.RunAsync("-H", "unix:///nonexistent/x.sock", "node", "ls");
         Assert.That(outcome.Error, Does.StartWith("Error: cannot reach the swarmnet daemon: is it running?\n  at unix:///nonexistent/x.sock: no such socket\n")
@@ -58,7 +58,7 @@ public sealed class ExitCodeTests
     }
 
     [Test]
-    public async Task Nonsense_instead_of_an_answer_is_told()
+    public async Task An_unparsable_response_is_reported()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /nodes", "<html>");
         var outcome = await CliRun.RunAsync(daemon, "node", "ls");
@@ -91,10 +91,10 @@ public sealed class ExitCodeTests
     [TestCase("service ls --format", "needs a value")]
     [TestCase("--hots x", "unknown flag: --hots")]
     [TestCase("completion tcsh", "Use bash, zsh or fish")]
-    public async Task A_wrong_command_line_is_told_with_what_was_meant(string line, string told)
+    public async Task A_usage_error_is_reported_with_a_suggestion(string line, string text)
     {
         var outcome = await CliRun.RunAsync(line.Split(' '));
-        Assert.That(outcome.Error, Does.StartWith("Error: ").And.Contains(told));
+        Assert.That(outcome.Error, Does.StartWith("Error: ").And.Contains(text));
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
         Assert.That(outcome.Out, Is.Empty);
     }
@@ -107,7 +107,7 @@ public sealed class ExitCodeTests
             var outcome = await CliRun.RunAsync([.. path.Split(' '), "--help"]);
             Assert.That(outcome.ExitCode, Is.Zero, path);
             Assert.That(outcome.Out.Split('\n')[2], Does.StartWith("Example"), path);
-            // Docker's words for a command lead to its own help.
+            // A Docker-style alias shows the help of the command that it stands for.
             var own = !path.StartsWith("swarm ", StringComparison.Ordinal) ? path : path["swarm ".Length..];
             Assert.That(outcome.Out, Does.Contain($"  swarmnet {own}").And.Contains("Usage:"), path);
         }
@@ -141,7 +141,7 @@ public sealed class ExitCodeTests
     }
 
     [Test]
-    public async Task A_service_that_does_not_converge_in_time_says_what_is_in_the_way()
+    public async Task A_convergence_timeout_reports_the_blocking_reason()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /services/create", """{"ID":"svc1"}""", 201).On("GET /services/svc1", Service)
             .On("GET /tasks", """[{"ID":"t","Slot":1,"DesiredState":"running","Status":{"State":"pending","Err":"no suitable node"}}]""")
@@ -169,7 +169,7 @@ public sealed class ExitCodeTests
     }
 
     [Test]
-    public async Task Ctrl_C_stops_watching_and_says_that_the_service_goes_on()
+    public async Task Ctrl_C_stops_watching_and_reports_that_the_operation_continues()
     {
         using var interrupt = new CancellationTokenSource();
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /services/create", """{"ID":"svc1"}""", 201)

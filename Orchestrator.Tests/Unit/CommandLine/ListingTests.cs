@@ -48,7 +48,7 @@ public sealed class ListingTests
     [TestCase(3, 3, 2, 1, "3 managers, 3 reachable: 1 may fail; 2 more are catching up")]
     [TestCase(3, 1, 0, -1,
         "3 managers, 1 reachable: no quorum, bring 1 back or see swarmnet init --force-new-cluster")]
-    public async Task The_list_ends_with_what_the_managers_can_lose(
+    public async Task The_node_list_ends_with_the_fault_tolerance_of_the_quorum(
         int voters, int reachable, int learners, int margin, string line)
     {
         var quorum = $"\"Voters\":{voters},\"Reachable\":{reachable},\"Learners\":{learners},\"Margin\":{margin}";
@@ -84,7 +84,7 @@ public sealed class ListingTests
     }
 
     [Test]
-    public async Task Quiet_prints_ids_and_asks_for_nothing_more()
+    public async Task Quiet_prints_ids_with_a_single_request()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /nodes", Nodes);
         var outcome = await CliRun.RunAsync(daemon, "node", "ls", "-q", "-f", "role=worker");
@@ -92,12 +92,12 @@ public sealed class ListingTests
         Assert.That(Uri.UnescapeDataString(daemon.Seen.Single().Query), Is.EqualTo("""?filters={"role":{"worker":true}}"""));
     }
 
-    /// <summary>What docker's client printed for the same ports.</summary>
+    /// <summary>The expected values are the docker client's output for the same ports.</summary>
     [TestCase("9001:81/tcp 9002:82/tcp 9003:83/tcp", "*:9001-9003->81-83/tcp")]
     [TestCase("9011:80/tcp 9010:80/tcp 9012:81/tcp", "*:9010-9012->80-81/tcp")]
     [TestCase("9001:81/tcp 9002:82/tcp 9003:82/tcp", "*:9001-9002->81-82/tcp, *:9003->82/tcp")]
     [TestCase("53:53/udp 53:53/tcp 54:54/tcp 80:55/tcp", "*:53-54->53-54/tcp, *:80->55/tcp, *:53->53/udp")]
-    public async Task Ports_in_a_row_are_shown_as_one(string ports, string shown)
+    public async Task Consecutive_ports_are_shown_as_a_range(string ports, string shown)
     {
         var list = ports.Split(' ').Select(port => port.Split(':', '/')).Select(port =>
             $$"""{"Protocol":"{{port[2]}}","PublishedPort":{{port[0]}},"TargetPort":{{port[1]}},"PublishMode":"ingress"}""");
@@ -126,7 +126,7 @@ public sealed class ListingTests
     }
 
     [Test]
-    public async Task A_pending_task_tells_its_whole_reason_and_an_old_one_a_short_one()
+    public async Task The_error_is_shown_in_full_for_a_pending_task_and_truncated_for_an_old_one()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/web", Services.Trim('[', ']')).On("GET /services", Services).On("GET /nodes", Nodes).On("GET /tasks", Tasks);
@@ -141,7 +141,7 @@ public sealed class ListingTests
     }
 
     [Test]
-    public async Task Inspect_shows_what_is_there_and_complains_about_what_is_not()
+    public async Task Inspect_prints_existing_objects_and_reports_missing_ones()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/web", """{"ID":"1","Spec":{"Name":"web"},"Unknown":"<kept>"}""").On("GET /services", Services);
@@ -193,7 +193,7 @@ public sealed class ListingTests
     }
 
     [Test]
-    public async Task What_a_node_does_not_tell_is_marked_and_the_rest_is_a_log()
+    public async Task Logs_of_an_unavailable_node_cause_a_warning_and_the_rest_are_printed()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/web", Services.Trim('[', ']'))

@@ -9,7 +9,7 @@ public sealed class ManualPageTests
     private static readonly string[] Requests = [".TH", ".SH", ".SS", ".TP", ".PP", ".EX", ".EE", ".B"];
 
     [Test]
-    public void Every_command_stands_there_once_with_its_options()
+    public void Every_command_appears_once_with_its_options()
     {
         var lines = Page().Split('\n');
         foreach (var command in Visible(Catalog.Root).DistinctBy(entry => entry.Build).Select(entry => entry.Build!()))
@@ -22,12 +22,12 @@ public sealed class ManualPageTests
     }
 
     [Test]
-    public void No_text_is_taken_for_a_request() => Assert.That(
+    public void No_text_line_is_parsed_as_a_roff_request() => Assert.That(
         Page().Split('\n').Where(line => line.StartsWith('.')).Select(line => line.Split(' ')[0]).Distinct(),
         Is.SubsetOf(Requests));
 
     [Test]
-    public void Commands_can_be_copied_from_it() => Assert.That(
+    public void Quotes_and_dashes_are_escaped_so_commands_can_be_copied() => Assert.That(
         Page(), Does.Contain("\\-\\-format \\(aq{{.Hostname}} {{.Status}}\\(aq").And.Not.Match("['`^~]"));
 
     private static string Page()

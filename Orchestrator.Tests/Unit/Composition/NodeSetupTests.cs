@@ -14,7 +14,7 @@ public sealed class NodeSetupTests
     [TestCase("", "0.0.0.0:2400", "192.0.2.1:2400")]
     [TestCase("192.0.2.7", "0.0.0.0:2400", "192.0.2.7:2400")]
     [TestCase("192.0.2.7:9000", "0.0.0.0:2400", "192.0.2.7:9000")]
-    public void A_restarted_manager_listens_where_it_did_whatever_its_address_is_now(
+    public void A_restarted_manager_keeps_its_listen_address_when_advertising_another(
         string advertise, string listens, string advertised)
     {
         var options = new DaemonOptions { Advertise = advertise, Listen = new IPEndPoint(IPAddress.Loopback, 2377) };

@@ -7,11 +7,11 @@ using Membership = Orchestrator.Raft.Algorithm.Membership;
 
 namespace Orchestrator.Tests.Unit.Composition;
 
-/// <summary>What the API is told of the members of a Raft group.</summary>
+/// <summary>The status of Raft members as reported to the API.</summary>
 public sealed class RaftGroupTests
 {
     [Test]
-    public async Task Every_member_sees_who_leads_and_whom_it_reaches_itself()
+    public async Task A_member_reports_the_leader_and_its_own_view_of_reachability()
     {
         await using var group = await NodeGroup.StartAsync(3);
         var leader = await group.LeaderAsync();
@@ -40,7 +40,7 @@ public sealed class RaftGroupTests
     }
 
     [Test]
-    public void A_founder_without_an_address_has_that_of_its_row()
+    public void A_first_member_without_an_address_uses_its_node_row()
     {
         var plane = new ControlPlane();
         plane.AddNode("n1", node => node with { ManagerAddress = "10.0.0.1:2377" });
@@ -50,7 +50,7 @@ public sealed class RaftGroupTests
     }
 
     [Test]
-    public void A_member_that_lost_its_data_counts_for_nothing_and_says_so()
+    public void A_member_that_lost_data_reports_it_and_does_not_count_for_quorum()
     {
         var status = LocalManagerGroup.Of(Alone() with { LostData = "the log was cut" }, new ControlPlane().State);
         Assert.That(status.Margin, Is.EqualTo(-1));

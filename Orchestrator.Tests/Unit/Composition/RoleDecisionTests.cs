@@ -13,6 +13,6 @@ internal sealed class RoleDecisionTests
     [TestCase(NodeRole.Manager, NodeRole.Worker, true, false, RoleStep.None, TestName = "A_demoted_manager_waits_for_its_removal")]
     [TestCase(NodeRole.Manager, NodeRole.Worker, true, true, RoleStep.StopManaging, TestName = "A_removed_member_stops")]
     [TestCase(NodeRole.Worker, NodeRole.Worker, true, false, RoleStep.StopManaging, TestName = "Who_has_a_workers_certificate_stops")]
-    public void The_step(NodeRole certificate, NodeRole? wanted, bool manages, bool removed, object expected) =>
+    public void The_next_role_step(NodeRole certificate, NodeRole? wanted, bool manages, bool removed, object expected) =>
         Assert.That(new RoleDecision(certificate, wanted, manages, removed).Next(), Is.EqualTo(expected));
 }

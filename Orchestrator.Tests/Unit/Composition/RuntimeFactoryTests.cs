@@ -21,9 +21,9 @@ public sealed class RuntimeFactoryTests
         Assert.That(await RuntimeFactory.ChooseAsync(new HostContext(options, TimeProvider.System, log), default), Is.EqualTo(picked));
         Assert.That(string.Join('\n', log.Lines), reason.Length == 0 ? Is.Empty : Does.Contain(reason));
 
-        var asked = new HostContext(options with { Runtime = RuntimeChoice.Docker }, TimeProvider.System, log);
+        var forced = new HostContext(options with { Runtime = RuntimeChoice.Docker }, TimeProvider.System, log);
         if (reason.Length > 0)
-            Assert.That((await Failing.Of(() => RuntimeFactory.ChooseAsync(asked, default))).Message, Does.Contain(reason));
+            Assert.That((await Failing.Of(() => RuntimeFactory.ChooseAsync(forced, default))).Message, Does.Contain(reason));
     }
 
     private sealed class HeardLog : ILoggerFactory, ILogger

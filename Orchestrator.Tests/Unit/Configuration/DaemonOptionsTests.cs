@@ -53,7 +53,7 @@ public sealed class DaemonOptionsTests
 
     [TestCase("10.0.0.1", "10.0.0.1:9324")]
     [TestCase("[::1]:9100", "[::1]:9100")]
-    public void Hooks_are_called_where_it_is_asked_for(string text, string address)
+    public void The_webhook_listener_address_can_be_set(string text, string address)
     {
         Assert.That(Read([], [], null).HookAddress, Is.Null);
         Assert.That(Read(new() { ["hook-addr"] = [text] }, [], null).HookAddress, Is.EqualTo(IPEndPoint.Parse(address)));
@@ -62,21 +62,21 @@ public sealed class DaemonOptionsTests
     [TestCase("10.0.0.1", "10.0.0.1:9323")]
     [TestCase("0.0.0.0:9100", "0.0.0.0:9100")]
     [TestCase("[::1]:9100", "[::1]:9100")]
-    public void Metrics_are_served_where_it_is_asked_for(string text, string address)
+    public void The_metrics_listener_address_can_be_set(string text, string address)
     {
         Assert.That(Read([], [], null).MetricsAddress, Is.Null);
         Assert.That(Read(new() { ["metrics-addr"] = [text] }, [], null).MetricsAddress, Is.EqualTo(IPEndPoint.Parse(address)));
     }
 
     [Test]
-    public void Registries_may_do_without_TLS()
+    public void Insecure_registries_can_be_configured()
     {
         var registries = Read([], [], """{ "insecure-registries": ["registry.local:5000", "10.0.0.0/8"] }""").InsecureRegistries;
         Assert.That((registries.Has("registry.local"), registries.Has("10.1.1.1"), registries.Has("docker.io")), Is.EqualTo((true, true, false)));
     }
 
     [Test]
-    public void Resources_are_kept_back_and_declared()
+    public void Reserved_and_generic_resources_can_be_set()
     {
         var flags = Read(new() { ["reserve"] = ["cpu=0.5,memory=512m"], ["generic-resources"] = ["ssd=3", "gpu=one", "tty=/dev/ttyS0"] }, [], null);
         var environment = Read([], new() { ["SWARMNET_RESERVE"] = "cpu=0.5,memory=512m", ["SWARMNET_GENERIC_RESOURCES"] = "ssd=3,gpu=one,tty=/dev/ttyS0" }, null);
@@ -147,7 +147,7 @@ public sealed class DaemonOptionsTests
     private static readonly byte[] Utf8Mark = [0xEF, 0xBB, 0xBF];
 
     [Test]
-    public void A_file_that_an_editor_of_Windows_saved_is_read()
+    public void A_file_with_a_byte_order_mark_and_CRLF_is_read()
     {
         const string Text = "{ \"engine-labels\": [\"note=Café\"] }\r\n";
         foreach (var bytes in (byte[][])[

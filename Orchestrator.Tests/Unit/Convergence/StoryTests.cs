@@ -6,8 +6,8 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Tests.Unit.Convergence;
 
 /// <summary>
-/// Plays the stories in Testdata/cli: each poll is a state of the service, and below <c>----</c> stands all that is printed
-/// (written anew by <c>dotnet test … -- 'TestRunParameters.Parameter(name="rewrite",value="1")'</c>, to be reviewed).
+/// Golden tests in Testdata/cli. Each poll is a state of the service, and the expected output follows <c>----</c>.
+/// Regenerate with <c>dotnet test … -- 'TestRunParameters.Parameter(name="rewrite",value="1")'</c>, then review.
 /// </summary>
 [TestFixture]
 public sealed class StoryTests
@@ -19,7 +19,7 @@ public sealed class StoryTests
         .Select(path => Path.GetFileNameWithoutExtension(path)).Order(StringComparer.Ordinal);
 
     [TestCaseSource(nameof(Stories))]
-    public void What_happens_is_told(string name)
+    public void Progress_output_matches_the_golden_file(string name)
     {
         var path = Path.Combine(TestContext.CurrentContext.TestDirectory, "Testdata", "cli", name + ".txt");
         var parts = File.ReadAllText(path).Split("----\n");
@@ -87,7 +87,7 @@ public sealed class StoryTests
                 case "update":
                     service = service with { UpdateState = words[1], UpdateMessage = words[2], UpdateCode = LegacyErrors.UpdateCodeOf(words[2]) };
                     break;
-                default: // task SLOT NODE STATE DESIRED [REASON], former for one of an earlier specification
+                default: // task SLOT NODE STATE DESIRED [REASON]; "former" marks a task of an earlier spec
                     (words[0] == "former" ? former : tasks).Add(new ObservedTask(int.Parse(words[1], CultureInfo.InvariantCulture), words[2] == "-" ? "" : words[2], words[3], words[4])
                     {
                         Reason = words.Count > 5 ? words[5] : "",

@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.DaemonHost;
 
 public sealed class LoopGroupTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
 
     [Test]
     public async Task A_loop_that_fails_ends_the_daemon_with_its_error()
@@ -14,7 +14,7 @@ public sealed class LoopGroupTests
         var host = new HostContext(new DaemonOptions(), TimeProvider.System, NullLoggerFactory.Instance);
         await using var group = new LoopGroup(host, NullLogger.Instance);
         group.Start("bad", _ => throw new InvalidOperationException("broken"));
-        Assert.That((await host.Fatal.Task.WaitAsync(Patience)).Message, Is.EqualTo("broken"));
+        Assert.That((await host.Fatal.Task.WaitAsync(MaxWait)).Message, Is.EqualTo("broken"));
     }
 
     [Test]
@@ -23,7 +23,7 @@ public sealed class LoopGroupTests
         var host = new HostContext(new DaemonOptions(), TimeProvider.System, NullLoggerFactory.Instance);
         await using var group = new LoopGroup(host, NullLogger.Instance);
         group.Start("short", _ => Task.CompletedTask);
-        Assert.That((await host.Fatal.Task.WaitAsync(Patience)).Message, Does.Contain("'short' exited unexpectedly"));
+        Assert.That((await host.Fatal.Task.WaitAsync(MaxWait)).Message, Does.Contain("'short' exited unexpectedly"));
     }
 
     [Test]
@@ -44,7 +44,7 @@ public sealed class LoopGroupTests
             }
         });
         await group.DisposeAsync();
-        await ended.Task.WaitAsync(Patience);
+        await ended.Task.WaitAsync(MaxWait);
         Assert.That(host.Fatal.Task.IsCompleted, Is.False);
     }
 }

@@ -7,7 +7,7 @@ namespace Orchestrator.Tests.Unit.DaemonHost;
 
 public sealed class SystemdNotifierTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [TestCase(true)]
     [TestCase(false)]
@@ -39,7 +39,7 @@ public sealed class SystemdNotifierTests
         var loop = notifier.RunWatchdogAsync(IsHealthy, ending.Token);
         Assert.That(await ReceiveAsync(socket), Is.EqualTo("WATCHDOG=1"));
         Assert.That(await ReceiveAsync(socket), Is.EqualTo("WATCHDOG=1"));
-        await withheld.Task.WaitAsync(Patience);
+        await withheld.Task.WaitAsync(WaitTimeout);
         await ending.CancelAsync();
 
         await Assert.CatchAsync<OperationCanceledException>(() => loop);
@@ -61,11 +61,11 @@ public sealed class SystemdNotifierTests
 
         Assert.That(notifier.IsSupervised, Is.False);
         Assert.That(() => notifier.Ready("x"), Throws.Nothing);
-        await notifier.RunWatchdogAsync(() => true, default).WaitAsync(Patience);
+        await notifier.RunWatchdogAsync(() => true, default).WaitAsync(WaitTimeout);
     }
 
     [Test]
-    public void A_watcher_that_is_gone_does_no_harm()
+    public void A_missing_notify_socket_is_ignored()
     {
         var notifier = new SystemdNotifier("/no/such/socket", TimeSpan.Zero, TimeProvider.System, NullLogger.Instance);
 
@@ -90,9 +90,9 @@ public sealed class SystemdNotifierTests
 
     private static async Task<string> ReceiveAsync(Socket socket)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(WaitTimeout);
         var buffer = new byte[1024];
-        var length = await socket.ReceiveAsync(buffer, patience.Token);
+        var length = await socket.ReceiveAsync(buffer, timeout.Token);
         return Encoding.UTF8.GetString(buffer, 0, length);
     }
 }

@@ -4,7 +4,7 @@ namespace Orchestrator.Tests.Unit.DaemonHost;
 
 public sealed class UnitFileTests
 {
-    /// <summary>What systemd puts on a service's process and the kernel passes on to all that it starts.</summary>
+    /// <summary>Settings that systemd applies to a service and that all of its child processes inherit.</summary>
     private static readonly string[] Inherited =
     [
         "AppArmorProfile", "CapabilityBoundingSet", "IPAddressDeny", "KeyringMode", "LockPersonality",
@@ -17,7 +17,7 @@ public sealed class UnitFileTests
     ];
 
     [Test]
-    public void The_daemons_unit_binds_no_task_that_runs_as_a_process()
+    public void The_systemd_unit_has_no_restriction_that_process_tasks_inherit()
     {
         var settings = File.ReadLines(Path.Combine(SourceTree.RootDirectory, "scripts/systemd/swarmnet.service"))
             .Where(line => line.Contains('=') && !line.StartsWith('#'))

@@ -40,7 +40,7 @@ public sealed class DiagnosisTests
     }
 
     [Test]
-    public void A_host_without_a_cluster_is_asked_for_what_applies()
+    public void A_host_without_a_cluster_gets_only_local_checks()
     {
         var findings = Diagnosis.Of(Healthy with { Node = new LocalNodeStatus(), Certificate = null, Group = null });
         Assert.That(findings.Select(finding => $"{finding.Severity} {finding.Check}"), Is.EqualTo(
@@ -53,7 +53,7 @@ public sealed class DiagnosisTests
     [TestCase(1, 1, true, Severity.Warn, "1 manager, 1 reachable: none may fail")]
     [TestCase(3, 3, false, Severity.Error, "3 managers, 3 reachable: there is no leader")]
     [TestCase(3, 1, false, Severity.Error, "3 managers, 1 reachable: 2 are needed for a quorum")]
-    public void The_margin_of_the_quorum_is_told(int voters, int reachable, bool leads, Severity severity, string what)
+    public void The_quorum_margin_is_reported(int voters, int reachable, bool leads, Severity severity, string what)
     {
         var group = Healthy.Group! with { Voters = voters, Reachable = reachable, HasLeader = leads };
         var finding = Of(Healthy with { Group = group }, "quorum");
@@ -61,7 +61,7 @@ public sealed class DiagnosisTests
     }
 
     [Test]
-    public void A_link_that_is_cut_in_one_direction_is_told_from_one_that_is_cut()
+    public void A_one_way_partition_is_distinguished_from_a_full_one()
     {
         var oneWay = WithPeer(Peer("10.0.0.2:2377") with { Answer = new PeerAnswer(false, default, default) });
         Assert.That(Of(oneWay, "link").What, Is.EqualTo("the manager at 10.0.0.2:2377 is reachable, but cannot reach this manager"));
@@ -71,24 +71,24 @@ public sealed class DiagnosisTests
     }
 
     [TestCase(0.4, 0.1, Severity.Ok)]
-    [TestCase(1.4, 1.0, Severity.Ok)] // the round trip may be all of it
+    [TestCase(1.4, 1.0, Severity.Ok)] // the round trip may explain the skew
     [TestCase(-2.0, 0.1, Severity.Warn)]
     [TestCase(400.0, 0.1, Severity.Error)]
-    public void A_clock_counts_as_wrong_by_what_the_round_trip_does_not_explain(double ahead, double trip, Severity severity)
+    public void Clock_skew_is_rated_after_allowing_for_the_round_trip(double ahead, double trip, Severity severity)
     {
         var answer = new PeerAnswer(true, TimeSpan.FromSeconds(ahead), TimeSpan.FromSeconds(trip));
         Assert.That(Of(WithPeer(Peer("a") with { Answer = answer }), "clock").Severity, Is.EqualTo(severity));
     }
 
     [TestCase(2, Severity.Ok), TestCase(60, Severity.Warn), TestCase(900, Severity.Error)]
-    public void A_slow_disk_is_told(int milliseconds, Severity severity)
+    public void A_slow_disk_is_reported(int milliseconds, Severity severity)
     {
         var disk = Healthy.Disk with { Flush = TimeSpan.FromMilliseconds(milliseconds) };
         Assert.That(Of(Healthy with { Disk = disk }, "flush").Severity, Is.EqualTo(severity));
     }
 
     [Test]
-    public void A_disk_that_refuses_is_an_error_with_its_reason()
+    public void A_failed_flush_is_an_error_with_its_reason()
     {
         var finding = Of(Healthy with { Disk = Healthy.Disk with { Flush = null, Error = "fsync failed: EIO" } }, "flush");
         Assert.That((finding.Severity, finding.What), Is.EqualTo((Severity.Error, "cannot write durably to /data: fsync failed: EIO")));
@@ -98,7 +98,7 @@ public sealed class DiagnosisTests
     [TestCase(9 * GiB, 100 * GiB, Severity.Warn)]
     [TestCase(GiB / 2, GiB, Severity.Warn)]
     [TestCase(GiB / 5, GiB, Severity.Error)]
-    public void Little_room_is_told(long free, long total, Severity severity)
+    public void Low_disk_space_is_reported(long free, long total, Severity severity)
     {
         var disk = Healthy.Disk with { FreeBytes = free, TotalBytes = total };
         Assert.That(Of(Healthy with { Disk = disk }, "space").Severity, Is.EqualTo(severity));
@@ -109,14 +109,14 @@ public sealed class DiagnosisTests
     [TestCase(-75, 15, Severity.Warn)]
     [TestCase(-91, -1, Severity.Error)]
     [TestCase(1, 90, Severity.Error)]
-    public void A_certificate_that_was_not_renewed_in_time_is_told(int from, int to, Severity severity)
+    public void An_overdue_certificate_renewal_is_reported(int from, int to, Severity severity)
     {
         var certificate = new CertificateFacts(Now.AddDays(from), Now.AddDays(to));
         Assert.That(Of(Healthy with { Certificate = certificate }, "certificate").Severity, Is.EqualTo(severity));
     }
 
     [Test]
-    public void Whatever_is_not_ok_says_why_it_matters_and_what_to_do()
+    public void Every_problem_has_an_explanation_and_a_fix()
     {
         var findings = Diagnosis.Of(new HostFacts
         {

@@ -8,7 +8,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Doctor;
 
-/// <summary>What is wrong with a host is found, not thrown.</summary>
+/// <summary>Host problems are reported as findings, not thrown.</summary>
 public sealed class FactsReaderTests
 {
     private readonly TemporaryDirectory _directory = new();
@@ -17,7 +17,7 @@ public sealed class FactsReaderTests
     public void TearDown() => _directory.Dispose();
 
     [Test]
-    public async Task A_disk_that_keeps_what_is_written_is_measured()
+    public async Task A_working_disk_is_measured()
     {
         var facts = await ReadAsync(_directory.Path, static () => new PosixDisk());
         Assert.That((facts.Disk.Flush > TimeSpan.Zero, facts.Disk.FreeBytes > 0, facts.Disk.Error), Is.EqualTo((true, true, "")));
@@ -41,7 +41,7 @@ public sealed class FactsReaderTests
     }
 
     [Test]
-    public async Task Without_a_daemon_the_disk_is_looked_at_and_others_than_root_see_its_room()
+    public async Task Without_a_daemon_the_disk_is_checked_and_non_root_users_see_free_space()
     {
         Assert.That((await OfflineDoctor.FindAsync(_directory.Path, mayWrite: true)).Select(finding => finding.Check),
             Is.EqualTo(new[] { "flush", "space" }));

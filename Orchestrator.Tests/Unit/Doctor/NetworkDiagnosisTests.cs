@@ -10,28 +10,28 @@ public sealed class NetworkDiagnosisTests
     private ulong index;
 
     [Test]
-    public void A_cluster_without_networks_is_told_nothing_of_them()
+    public void A_cluster_without_networks_has_no_network_findings()
     {
         Start("10.0.0.0/8");
         Apply(Change.Create(Network("ingress", 0) with { Spec = new NetworkSpec { Name = "ingress", Ingress = true } }));
-        Assert.That(Told(), Is.Empty);
+        Assert.That(Findings(), Is.Empty);
     }
 
     [TestCase(1, Severity.Ok, "networks use 1 of the 16 subnets of 10.0.0.0/20")]
     [TestCase(14, Severity.Ok, "networks use 14 of the 16 subnets of 10.0.0.0/20")]
     [TestCase(15, Severity.Warn, "networks use 15 of the 16 subnets of 10.0.0.0/20")]
     [TestCase(16, Severity.Error, "networks use 16 of the 16 subnets of 10.0.0.0/20")]
-    public void Address_pools_that_run_out_are_told(int networks, Severity severity, string what)
+    public void Address_pool_exhaustion_is_reported(int networks, Severity severity, string what)
     {
         Start("10.0.0.0/20");
         Apply([.. Enumerable.Range(0, networks).Select(number => Change.Create(Network($"n{number}", number)))]);
-        Assert.That(Told(), Is.EqualTo(new[] { (severity, what) }));
+        Assert.That(Findings(), Is.EqualTo(new[] { (severity, what) }));
     }
 
     [TestCase(200, null)]
     [TestCase(230, Severity.Warn)]
     [TestCase(253, Severity.Error)]
-    public void A_network_that_runs_out_of_addresses_is_told(int used, Severity? severity)
+    public void Address_exhaustion_in_a_network_is_reported(int used, Severity? severity)
     {
         Start("10.0.0.0/8");
         Apply(Change.Create(Network("web", 1)));
@@ -39,8 +39,8 @@ public sealed class NetworkDiagnosisTests
         {
             Endpoint = $"e{host}", NodeId = new NodeId("n"), Address = new NetworkAddress { Network = new NetworkId("web"), Address = $"10.0.1.{host}" },
         }))]);
-        var told = Told().Skip(1).ToArray();
-        Assert.That(told, Is.EqualTo(severity is { } severe
+        var findings = Findings().Skip(1).ToArray();
+        Assert.That(findings, Is.EqualTo(severity is { } severe
             ? [(severe, $"services and tasks use {used} of the 253 addresses of network web")]
             : Array.Empty<(Severity, string)>()));
     }
@@ -58,7 +58,7 @@ public sealed class NetworkDiagnosisTests
             Node("broken", new NodeNetworking { Error = "nft is missing: apt-get install nftables" }),
             Node("open", new NodeNetworking()),
             Node("good", new NodeNetworking { PublicKey = "key" }));
-        Assert.That(Told().Skip(1), Is.EqualTo(new[]
+        Assert.That(Findings().Skip(1), Is.EqualTo(new[]
         {
             (Severity.Warn, "a version of swarmnet without network support runs on node old"),
             (Severity.Error, "broken, old, open cannot encrypt, and network safe must be encrypted"),
@@ -67,13 +67,13 @@ public sealed class NetworkDiagnosisTests
     }
 
     [Test]
-    public void Published_ports_that_lead_to_no_task_are_named_with_who_has_them()
+    public void Published_ports_in_use_are_reported_with_the_owning_process()
     {
         Start("10.0.0.0/8");
         Apply(
             Change.Create(Network("web", 1)),
             Node("busy", new NodeNetworking { TakenPorts = ["tcp/80 nginx (812)", "udp/53 dnsmasq (77)"] }));
-        Assert.That(Told().Skip(1), Is.EqualTo(new[]
+        Assert.That(Findings().Skip(1), Is.EqualTo(new[]
         {
             (Severity.Warn, "published ports that are not forwarded to tasks on node busy: tcp/80 nginx (812), udp/53 dnsmasq (77)"),
         }));
@@ -91,7 +91,7 @@ public sealed class NetworkDiagnosisTests
         Subnet = $"10.0.{number}.0/24", Gateway = $"10.0.{number}.1",
     };
 
-    private (Severity, string)[] Told() =>
+    private (Severity, string)[] Findings() =>
     [
         .. NetworkDiagnosis.Of(store.Current).Concat(NodeProblems.Of(store.Current, new()).Select(one => one.Finding))
             .Select(finding => (finding.Severity, finding.What)),

@@ -32,7 +32,7 @@ public sealed class SampleWebTests
     }
 
     [Test]
-    public async Task A_taken_port_is_said_and_the_exit_code_is_not_0()
+    public async Task A_port_in_use_is_reported_and_the_exit_code_is_not_0()
     {
         await using var host = new ProcessHost();
         using var taken = new TcpListener(System.Net.IPAddress.IPv6Any, 0);

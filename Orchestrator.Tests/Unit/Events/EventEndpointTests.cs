@@ -15,7 +15,7 @@ public sealed class EventEndpointTests
     public async Task StopAsync() => await host.DisposeAsync();
 
     [Test]
-    public async Task A_service_that_comes_changes_and_goes_is_told()
+    public async Task Service_create_update_and_remove_emit_events()
     {
         using var events = await FollowAsync("");
         var service = await host.CreateServiceAsync("web");
@@ -33,7 +33,7 @@ public sealed class EventEndpointTests
     }
 
     [Test]
-    public async Task A_network_that_comes_and_goes_is_told()
+    public async Task Network_create_and_remove_emit_events()
     {
         using var events = await FollowAsync("""{"network":{"my":true}}""");
         var id = (string)(await host.PostAsync("/networks/create", """{"Name":"my_net","Driver":"overlay"}""")).Json["Id"]!;
@@ -44,7 +44,7 @@ public sealed class EventEndpointTests
 
     [TestCase("secret")]
     [TestCase("config")]
-    public async Task A_secret_or_config_that_comes_and_goes_is_told_without_its_data(string kind)
+    public async Task Secret_and_config_events_omit_the_data(string kind)
     {
         using var events = await FollowAsync($$$"""{"type":{"{{{kind}}}":true}}""");
         var id = (string)(await host.PostAsync($"/{kind}s/create", """{"Name":"db","Labels":{"a":"b"},"Data":"aGVsbG8="}""")).Json["ID"]!;
@@ -54,7 +54,7 @@ public sealed class EventEndpointTests
     }
 
     [Test]
-    public async Task Only_what_fits_the_filters_is_told()
+    public async Task Only_events_that_match_the_filters_are_sent()
     {
         using var events = await FollowAsync("""{"type":{"node":true},"event":{"update":true}}""");
         await host.CreateServiceAsync("web");
@@ -73,13 +73,13 @@ public sealed class EventEndpointTests
     }
 
     [Test]
-    public async Task What_has_happened_is_told_when_asked_for_and_from_when_on_it_is_kept()
+    public async Task Since_replays_past_events_and_reports_the_retention_limit()
     {
         await host.CreateServiceAsync("web");
         using (var all = await FollowAsync("""{"type":{"service":true}}""", "&since=1.5"))
             Assert.That(await NextAsync(all), Does.StartWith("service create "));
 
-        // As a snapshot of an older version, which has none.
+        // Simulates a snapshot from an older version, which has no events.
         var older = RecordSerializer.Serialize(StateImage.Of(host.State) with { Events = null });
         host.Store.ReadSnapshot(host.State.Index, older)();
         using var events = await FollowAsync("", "&since=1.5");
@@ -90,7 +90,7 @@ public sealed class EventEndpointTests
     }
 
     [Test]
-    public async Task A_client_that_comes_back_goes_on_after_the_last_event_that_it_has()
+    public async Task A_reconnecting_client_resumes_after_its_last_event()
     {
         using var live = await FollowAsync("");
         await host.CreateServiceAsync("web");
@@ -102,7 +102,7 @@ public sealed class EventEndpointTests
     }
 
     [Test]
-    public async Task Whoever_names_the_place_of_an_event_gets_all_behind_it_and_tasks_when_asked_for()
+    public async Task A_cursor_replays_later_events_and_task_events_are_opt_in()
     {
         using var live = await FollowAsync("", "&tasks=1");
         var web = await host.CreateServiceAsync("web");
@@ -121,7 +121,7 @@ public sealed class EventEndpointTests
     }
 
     [Test]
-    public async Task Whoever_follows_a_manager_that_stops_being_one_is_cut_off_and_so_asks_another()
+    public async Task The_event_stream_is_aborted_when_the_node_stops_being_a_manager()
     {
         using var events = await FollowAsync("");
         host.Context.Manager = host.Context.Manager! with { Time = TimeProvider.System };
@@ -132,7 +132,7 @@ public sealed class EventEndpointTests
     }
 
     [TestCase("after=5", "'5' is not a valid event cursor")]
-    public async Task A_place_that_is_none_is_refused(string argument, string why)
+    public async Task An_invalid_cursor_is_rejected(string argument, string why)
     {
         var answer = await host.GetAsync($"/events?{argument}");
         Assert.That((answer.Status, answer.Message), Is.EqualTo((400, $"after: {why}: expected a value such as 48123-0")));
@@ -140,7 +140,7 @@ public sealed class EventEndpointTests
 
     [TestCase("since=yesterday")]
     [TestCase("until=-1")]
-    public async Task A_time_that_is_none_is_refused(string argument)
+    public async Task An_invalid_timestamp_is_rejected(string argument)
     {
         var answer = await host.GetAsync($"/events?{argument}");
         Assert.That(answer.Status, Is.EqualTo(400));
@@ -163,7 +163,7 @@ public sealed class EventEndpointTests
 
     private static async Task<JsonNode> ReadAsync(StreamReader events)
     {
-        using var patience = new CancellationTokenSource(ApiHost.Patience);
-        return JsonNode.Parse((await events.ReadLineAsync(patience.Token))!)!;
+        using var timeout = new CancellationTokenSource(ApiHost.Patience);
+        return JsonNode.Parse((await events.ReadLineAsync(timeout.Token))!)!;
     }
 }

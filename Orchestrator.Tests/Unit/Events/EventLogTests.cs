@@ -8,7 +8,7 @@ public sealed class EventLogTests
     private static readonly DateTimeOffset Start = new(2026, 11, 20, 17, 0, 0, TimeSpan.Zero);
 
     [Test]
-    public void What_is_older_than_a_day_is_forgotten_and_that_is_known()
+    public void Events_older_than_a_day_are_dropped_and_the_cutoff_is_recorded()
     {
         var log = EventLog.Empty.With([At(1, 0), At(2, 1)]).With([At(3, 24.5)]);
         Assert.That(Shown(log.Behind(EventPlace.Beginning)), Is.EqualTo("2-0 3-0"));
@@ -18,7 +18,7 @@ public sealed class EventLogTests
     }
 
     [Test]
-    public void Only_the_newest_of_very_many_stay()
+    public void Only_the_newest_events_up_to_the_limit_are_kept()
     {
         var log = EventLog.Empty;
         for (var index = 1UL; index <= 30; index++)
@@ -42,7 +42,7 @@ public sealed class EventLogTests
     }
 
     [Test]
-    public void A_snapshot_has_them_all()
+    public void A_snapshot_preserves_all_events()
     {
         var log = EventLog.Empty.With([At(1, 0), At(2, 1)]).With([At(3, 24.5)]);
         var image = RecordSerializer.Deserialize<EventImage>(RecordSerializer.Serialize(log.ToImage()));
@@ -56,7 +56,7 @@ public sealed class EventLogTests
     [TestCase("5-")]
     [TestCase("-1-2")]
     [TestCase("5-x")]
-    public void A_text_that_is_no_place_is_none(string text) => Assert.That(EventPlace.TryParse(text), Is.Null);
+    public void An_invalid_cursor_parses_to_null(string text) => Assert.That(EventPlace.TryParse(text), Is.Null);
 
     private static ClusterEvent At(ulong index, double hours, int number = 0) => new()
     {

@@ -11,7 +11,7 @@ public sealed class EventPatternTests
     [TestCase("*", true)]
     [TestCase("task.running", false)]
     [TestCase("service.*", false)]
-    public void Each_part_must_fit(string pattern, bool fits)
+    public void Type_and_action_must_both_match(string pattern, bool fits)
     {
         var failed = new ClusterEvent
         {
@@ -26,6 +26,6 @@ public sealed class EventPatternTests
     [TestCase("service.failed", "'service.failed': unknown action 'failed': expected one of create, update, remove, scale, scale-status")]
     [TestCase("task.faild", "'task.faild': unknown action 'faild': expected one of running, complete, shutdown, failed, rejected, "
         + "orphaned, preempt, hold. Did you mean failed?")]
-    public void What_could_never_fit_is_explained(string pattern, string problem) =>
+    public void A_pattern_that_can_never_match_is_explained(string pattern, string problem) =>
         Assert.That(EventPattern.ProblemOf(pattern), Is.EqualTo(problem));
 }

@@ -28,7 +28,7 @@ public sealed class EventsTests
     }
 
     [Test]
-    public async Task After_a_break_it_goes_on_behind_the_last_event()
+    public async Task After_a_disconnect_the_stream_resumes_after_the_last_event()
     {
         using var enough = new CancellationTokenSource();
         await using var daemon = (await FakeDaemon.StartAsync())
@@ -46,7 +46,7 @@ public sealed class EventsTests
     }
 
     [Test]
-    public async Task A_daemon_that_refuses_at_once_is_not_asked_again()
+    public async Task A_rejected_first_request_is_not_retried()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /events", """{"message":"This node is not a swarm manager."}""", 503);
         Assert.That((await CliRun.RunAsync(daemon, "events")).ExitCode, Is.Not.Zero);

@@ -3,7 +3,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Tests.Unit.Images;
 
-/// <summary>What a client asks before it creates a service: the managers ask the registry, without an engine.</summary>
+/// <summary>Resolving a tag to a digest. The manager queries the registry itself, without an engine.</summary>
 public sealed class ImageEndpointTests
 {
     private ApiHost host = null!;
@@ -13,7 +13,7 @@ public sealed class ImageEndpointTests
     public async Task StartAsync()
     {
         host = await ApiHost.StartManagerAsync();
-        registry = await RegistryServer.StartAsync(RegistryDoor.Token);
+        registry = await RegistryServer.StartAsync(RegistryAuthMode.Token);
     }
 
     [TearDown]
@@ -24,10 +24,10 @@ public sealed class ImageEndpointTests
     }
 
     [Test]
-    public async Task A_tag_is_answered_as_docker_does()
+    public async Task A_tag_is_resolved_in_dockers_response_format()
     {
         var digest = registry.Push("team/app", "1", "linux/amd64", "linux/arm/v7");
-        var answer = await AskAsync($"/v1.50/distribution/{registry.Host}/team/app:1/json", registry.Credentials.ToHeader());
+        var answer = await QueryAsync($"/v1.50/distribution/{registry.Host}/team/app:1/json", registry.Credentials.ToHeader());
         Assert.That(answer.Status, Is.EqualTo(200), answer.Body);
         var size = (int)answer.Json["Descriptor"]!["size"]!;
         Assert.That(size, Is.Positive);
@@ -40,12 +40,12 @@ public sealed class ImageEndpointTests
     public async Task A_refusal_has_the_registrys_status_and_no_password()
     {
         registry.Push("app", "1", "linux/amd64");
-        Assert.That((await AskAsync($"/distribution/{registry.Host}/app:1/json")).Status, Is.EqualTo(401));
-        var missing = await AskAsync($"/distribution/{registry.Host}/app:2/json", registry.Credentials.ToHeader());
+        Assert.That((await QueryAsync($"/distribution/{registry.Host}/app:1/json")).Status, Is.EqualTo(401));
+        var missing = await QueryAsync($"/distribution/{registry.Host}/app:2/json", registry.Credentials.ToHeader());
         Assert.That((missing.Status, missing.Message),
             Is.EqualTo((404, $"the registry {registry.Host} refused the request: manifest unknown")));
         var wrong = new RegistryCredentials { User = "ann", Password = "wrong one" }.ToHeader();
-        var refused = await AskAsync($"/distribution/{registry.Host}/app:1/json", wrong);
+        var refused = await QueryAsync($"/distribution/{registry.Host}/app:1/json", wrong);
         Assert.That(refused.Status, Is.EqualTo(401));
         Assert.That(refused.Body, Does.Not.Contain("wrong one").And.Not.Contain(wrong));
     }
@@ -53,25 +53,25 @@ public sealed class ImageEndpointTests
     [TestCase("/distribution/a//b/json", null, 400, "invalid reference format: 'a//b' is not a valid name for an image")]
     [TestCase("/distribution/app:1", null, 404, "page not found")]
     [TestCase("/distribution/localhost:1/app/json", "c2VjcmV0", 400, "X-Registry-Auth cannot be read: expected base64-encoded JSON")]
-    public async Task What_cannot_be_asked_is_refused(string path, string? header, int status, string message)
+    public async Task An_invalid_distribution_request_is_rejected(string path, string? header, int status, string message)
     {
-        var answer = await AskAsync(path, header);
+        var answer = await QueryAsync(path, header);
         Assert.That((answer.Status, answer.Message[..message.Length]), Is.EqualTo((status, message)));
     }
 
     [Test]
-    public async Task Where_no_node_runs_images_no_registry_is_asked()
+    public async Task No_registry_is_queried_if_no_node_runs_images()
     {
         var node = host.State.Nodes.Values.Single();
         await host.ApplyAsync(Change.Update(node with { Description = node.Description with { Runtime = "process" } }));
-        var answer = await AskAsync($"/distribution/{registry.Host}/app:1/json");
+        var answer = await QueryAsync($"/distribution/{registry.Host}/app:1/json");
         Assert.That((answer.Status, answer.Message),
             Is.EqualTo((501, "the nodes of this cluster run plain processes, not images")));
         Assert.That(registry.Asked, Is.Empty);
     }
 
     [Test]
-    public async Task A_worker_asks_nobody()
+    public async Task A_non_manager_does_not_query_the_registry()
     {
         await using var worker = await ApiHost.StartAsync();
         Assert.That((await worker.GetAsync($"/distribution/{registry.Host}/app:1/json")).Status, Is.EqualTo(503));
@@ -89,7 +89,7 @@ public sealed class ImageEndpointTests
         Assert.That(answer.Body, Does.Contain(message).And.Not.Contain(password));
     }
 
-    private async Task<Answer> AskAsync(string path, string? header = null)
+    private async Task<Answer> QueryAsync(string path, string? header = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, path);
         if (header is not null)

@@ -15,7 +15,7 @@ public sealed class ImageNameTests
     [TestCase("localhost:5000/app:1", "localhost:5000", "app", "1")]
     [TestCase("reg.example.com:5000/a/b-c/d_e:1", "reg.example.com:5000", "a/b-c/d_e", "1")]
     [TestCase("[::1]:5000/app", "[::1]:5000", "app", "")]
-    public void A_name_says_its_registry(string text, string registry, string path, string tag)
+    public void A_name_is_parsed_into_registry_path_and_tag(string text, string registry, string path, string tag)
     {
         Assert.That(ImageName.TryParse(text, out var name), text);
         Assert.That((name!.Registry, name.Path, name.Tag, name.Digest), Is.EqualTo((registry, path, tag, "")));
@@ -27,7 +27,7 @@ public sealed class ImageNameTests
     [TestCase("reg:5000/a/b:2", "reg:5000/a/b", "2")]
     [TestCase("reg:5000/a/b@D", "reg:5000/a/b", "D")]
     [TestCase("reg:5000/a/b:2@D", "reg:5000/a/b", "D", Description = "the content matters")]
-    public void A_registry_is_asked_for_one_image(string text, string name, string reference)
+    public void The_reference_is_the_digest_or_else_the_tag(string text, string name, string reference)
     {
         Assert.That(ImageName.TryParse(text.Replace("@D", "@" + Digest), out var image));
         Assert.That((image!.Name, image.Reference), Is.EqualTo((name, reference == "D" ? Digest : reference)));
@@ -36,7 +36,7 @@ public sealed class ImageNameTests
     [TestCase("nginx", "nginx:latest@")]
     [TestCase("nginx:1", "nginx:1@")]
     [TestCase("localhost:5000/app", "localhost:5000/app:latest@")]
-    public void What_is_pinned_keeps_its_name_and_tag(string text, string expected)
+    public void A_pinned_image_keeps_its_name_and_tag(string text, string expected)
     {
         Assert.That(ImageName.TryParse(text, out var name));
         Assert.That(name!.PinnedTo(Digest), Is.EqualTo(expected + Digest));
@@ -47,7 +47,7 @@ public sealed class ImageNameTests
     [TestCase("docker.io/team/app:1@D", "team/app@D")]
     [TestCase("localhost:5000/app:1", "localhost:5000/app:1")]
     [TestCase("ngin*", "ngin*")]
-    public void Engines_list_an_image_in_one_way(string text, string listed) => Assert.That(
+    public void Names_are_normalized_as_engines_list_them(string text, string listed) => Assert.That(
         ImageName.Listed(text.Replace("D", Digest, StringComparison.Ordinal)),
         Is.EqualTo(listed.Replace("D", Digest, StringComparison.Ordinal)));
 
@@ -66,6 +66,6 @@ public sealed class ImageNameTests
     [TestCase("host.example.com?x/app")]
     [TestCase("app 1")]
     [TestCase("sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")]
-    public void Paths_ids_and_what_no_registry_could_have_are_no_names(string? text) =>
+    public void Paths_ids_and_malformed_references_are_not_image_names(string? text) =>
         Assert.That(ImageName.TryParse(text, out _), Is.False);
 }

@@ -16,10 +16,10 @@ public sealed class InsecureRegistriesTests
     [TestCase("11.1.2.3", false)]
     [TestCase("docker.io", false)]
     [TestCase("localhost.example.com", false)]
-    public void This_host_and_those_that_are_named_may_do_without_TLS(string host, bool may) =>
+    public void Loopback_and_listed_hosts_are_insecure_registries(string host, bool may) =>
         Assert.That(Named.Has(host), Is.EqualTo(may));
 
     [Test]
-    public void Nobody_else_may_when_none_is_named() =>
+    public void By_default_only_loopback_is_an_insecure_registry() =>
         Assert.That((new InsecureRegistries().Has("10.1.2.3"), new InsecureRegistries().Has("127.0.0.1")), Is.EqualTo((false, true)));
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Images;
 
 public sealed class RegistryClientTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Test]
     public async Task Requests_to_the_registry_and_for_tokens_have_a_User_Agent()
@@ -24,12 +24,12 @@ public sealed class RegistryClientTests
         Assert.That(agents, Has.Count.EqualTo(3).And.All.Match(@"^swarmnet/\d+\.\d+\.\d+$"));
     }
 
-    [TestCase(RegistryDoor.Open)]
-    [TestCase(RegistryDoor.Basic)]
-    [TestCase(RegistryDoor.Token)]
-    public async Task A_tag_has_a_digest_and_platforms(RegistryDoor door)
+    [TestCase(RegistryAuthMode.Open)]
+    [TestCase(RegistryAuthMode.Basic)]
+    [TestCase(RegistryAuthMode.Token)]
+    public async Task A_tag_has_a_digest_and_platforms(RegistryAuthMode auth)
     {
-        await using var server = await RegistryServer.StartAsync(door);
+        await using var server = await RegistryServer.StartAsync(auth);
         using var client = RegistryServer.Client();
         var digest = server.Push("team/app", "1", "linux/amd64", "linux/arm/v7", "unknown/unknown");
         var found = await client.FindAsync(Name(server, "team/app:1"), server.Credentials, default);
@@ -44,7 +44,7 @@ public sealed class RegistryClientTests
     [Test]
     public async Task An_image_for_one_platform_names_it_in_its_configuration()
     {
-        await using var server = await RegistryServer.StartAsync(RegistryDoor.Token);
+        await using var server = await RegistryServer.StartAsync(RegistryAuthMode.Token);
         using var client = RegistryServer.Client();
         server.Push("app", "latest", "linux/arm64");
         var found = await client.FindAsync(Name(server, "app"), server.Credentials, default);
@@ -56,7 +56,7 @@ public sealed class RegistryClientTests
     [Test]
     public async Task A_known_tag_is_resolved_without_a_download_but_not_without_credentials()
     {
-        await using var server = await RegistryServer.StartAsync(RegistryDoor.Basic);
+        await using var server = await RegistryServer.StartAsync(RegistryAuthMode.Basic);
         using var client = RegistryServer.Client();
         server.Push("app", "1", "linux/arm64");
         var first = await client.FindAsync(Name(server, "app:1"), server.Credentials, default);
@@ -98,7 +98,7 @@ public sealed class RegistryClientTests
     }
 
     [Test]
-    public async Task A_tag_means_what_was_pushed_last_and_a_digest_what_it_always_meant()
+    public async Task A_tag_resolves_to_the_latest_push_and_a_digest_to_itself()
     {
         await using var server = await RegistryServer.StartAsync();
         using var client = RegistryServer.Client();
@@ -108,13 +108,13 @@ public sealed class RegistryClientTests
         Assert.That((await client.FindAsync(Name(server, $"app:1@{first}"), null, default)).Digest, Is.EqualTo(first));
     }
 
-    [TestCase(RegistryDoor.Basic, null, "authentication required")]
-    [TestCase(RegistryDoor.Basic, "wrong", "invalid credentials, or no access to this repository")]
-    [TestCase(RegistryDoor.Token, null, "authentication required")]
-    [TestCase(RegistryDoor.Token, "wrong", "invalid credentials, or no access to this repository")]
-    public async Task Who_is_not_let_in_is_told_so_without_the_password(RegistryDoor door, string? password, string reason)
+    [TestCase(RegistryAuthMode.Basic, null, "authentication required")]
+    [TestCase(RegistryAuthMode.Basic, "wrong", "invalid credentials, or no access to this repository")]
+    [TestCase(RegistryAuthMode.Token, null, "authentication required")]
+    [TestCase(RegistryAuthMode.Token, "wrong", "invalid credentials, or no access to this repository")]
+    public async Task An_authentication_failure_is_reported_without_the_password(RegistryAuthMode auth, string? password, string reason)
     {
-        await using var server = await RegistryServer.StartAsync(door);
+        await using var server = await RegistryServer.StartAsync(auth);
         using var client = RegistryServer.Client();
         server.Push("app", "1", "linux/amd64");
         var credentials = password is null ? null : new RegistryCredentials { User = "ann", Password = password };
@@ -125,7 +125,7 @@ public sealed class RegistryClientTests
     }
 
     [Test]
-    public async Task An_image_that_is_not_there_is_told_in_the_registrys_words()
+    public async Task A_missing_image_is_reported_with_the_registrys_message()
     {
         await using var server = await RegistryServer.StartAsync();
         using var client = RegistryServer.Client();
@@ -140,7 +140,7 @@ public sealed class RegistryClientTests
     [TestCase("<html>", "sent an invalid response")]
     [TestCase("{\"schemaVersion\":1,\"fsLayers\":[]}", "expected a version 2 manifest")]
     [TestCase("long", "larger than 4 MiB")]
-    public async Task An_answer_that_makes_no_sense_is_told(string body, string reason)
+    public async Task An_invalid_registry_response_is_reported(string body, string reason)
     {
         await using var server = await RegistryServer.StartAsync();
         using var client = RegistryServer.Client();
@@ -151,7 +151,7 @@ public sealed class RegistryClientTests
     }
 
     [Test]
-    public async Task Content_that_does_not_fit_its_digest_is_not_believed()
+    public async Task Content_that_does_not_match_its_digest_is_rejected()
     {
         await using var server = await RegistryServer.StartAsync();
         using var client = RegistryServer.Client();
@@ -162,7 +162,7 @@ public sealed class RegistryClientTests
     }
 
     [Test]
-    public async Task A_registry_that_says_nothing_is_not_waited_for()
+    public async Task An_unresponsive_registry_times_out()
     {
         var time = new FakeTimeProvider();
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -174,17 +174,17 @@ public sealed class RegistryClientTests
         }), new InsecureRegistries(), time);
         Assert.That(ImageName.TryParse("reg.example.com/app:1", out var name));
         var finding = client.FindAsync(name!, null, default);
-        await asked.Task.WaitAsync(Patience);
+        await asked.Task.WaitAsync(WaitTimeout);
         time.Advance(TimeSpan.FromSeconds(15));
-        var refused = await Assert.ThrowsAsync<RegistryException>(() => finding.WaitAsync(Patience));
+        var refused = await Assert.ThrowsAsync<RegistryException>(() => finding.WaitAsync(WaitTimeout));
         Assert.That(refused!.Message, Is.EqualTo("the registry reg.example.com did not respond in time"));
     }
 
-    /// <summary>Nothing is sent in this test: the answers are made here.</summary>
+    /// <summary>A fake handler responds, so no request reaches the network.</summary>
     [TestCase("reg.example.com/app:1", "https://reg.example.com/v2/app/manifests/1")]
     [TestCase("10.0.0.5:5000/app:1", "https://10.0.0.5:5000/v2/app/manifests/1")]
     [TestCase("nginx", "https://registry-1.docker.io/v2/library/nginx/manifests/latest")]
-    public async Task Another_host_is_asked_with_TLS_or_not_at_all(string image, string address)
+    public async Task A_remote_registry_is_contacted_only_over_TLS(string image, string address)
     {
         var sent = new List<string>();
         using var client = new RegistryClient(() => new Recorded((request, _) =>
@@ -198,7 +198,7 @@ public sealed class RegistryClientTests
         Assert.That(sent, Is.EqualTo(new[] { address }));
     }
 
-    /// <summary>Nothing is sent in this test: the answers are made here.</summary>
+    /// <summary>A fake handler responds, so no request reaches the network.</summary>
     [Test]
     public async Task Credentials_are_not_sent_for_a_token_without_TLS()
     {
@@ -218,15 +218,15 @@ public sealed class RegistryClientTests
         Assert.That(sent, Has.Count.EqualTo(1));
     }
 
-    [TestCase(RegistryDoor.Open)]
-    [TestCase(RegistryDoor.Basic)]
-    [TestCase(RegistryDoor.Token)]
-    public async Task A_login_is_tried_out(RegistryDoor door)
+    [TestCase(RegistryAuthMode.Open)]
+    [TestCase(RegistryAuthMode.Basic)]
+    [TestCase(RegistryAuthMode.Token)]
+    public async Task A_login_is_tried_out(RegistryAuthMode auth)
     {
-        await using var server = await RegistryServer.StartAsync(door);
+        await using var server = await RegistryServer.StartAsync(auth);
         using var client = RegistryServer.Client();
         await client.LoginAsync(server.Host, server.Credentials, default);
-        if (door == RegistryDoor.Open)
+        if (auth == RegistryAuthMode.Open)
             return;
         var wrong = new RegistryCredentials { User = "ann", Password = "wrong" };
         Assert.That((await Assert.ThrowsAsync<RegistryException>(

@@ -5,12 +5,12 @@ namespace Orchestrator.Tests.Unit.Images;
 
 public sealed class RegistryCredentialsTests
 {
-    /// <summary>Recorded of docker's own client.</summary>
+    /// <summary>Recorded from the docker client.</summary>
     private const string Recorded =
         "eyJ1c2VybmFtZSI6InUyIiwicGFzc3dvcmQiOiJwMiIsInNlcnZlcmFkZHJlc3MiOiJyZWcuZXhhbXBsZS5jb206NTAwMCJ9";
 
     [Test]
-    public void The_header_is_dockers()
+    public void The_header_has_dockers_format()
     {
         var read = RegistryCredentials.Read(Recorded)!;
         Assert.That((read.User, read.Password, read.Server), Is.EqualTo(("u2", "p2", "reg.example.com:5000")));
@@ -33,21 +33,21 @@ public sealed class RegistryCredentialsTests
     [TestCase("c2VjcmV0")]
     [TestCase("e30")]
     [TestCase("bnVsbA==")]
-    public void What_is_no_header_is_told_from_an_empty_one(string text) =>
+    public void An_invalid_or_empty_header_has_no_user(string text) =>
         Assert.That(RegistryCredentials.Read(text)?.User, Is.Null);
 
     [TestCase("reg.example.com:5000/app:1", true)]
     [TestCase("other.example.com/app:1", false)]
     [TestCase("app:1", false)]
     [TestCase("/usr/bin/app", true)]
-    public void Another_registry_is_not_shown_them(string image, bool isShown) =>
+    public void Credentials_are_not_sent_to_another_registry(string image, bool isShown) =>
         Assert.That(RegistryCredentials.HeaderFor(image, Recorded), Is.EqualTo(isShown ? Recorded : ""));
 
     [TestCase("https://index.docker.io/v1/", "docker.io")]
     [TestCase("registry-1.docker.io", "docker.io")]
     [TestCase("https://reg.example.com:5000/v2/", "reg.example.com:5000")]
     [TestCase("reg.example.com", "reg.example.com")]
-    public void A_server_is_told_by_its_host(string server, string registry) =>
+    public void A_server_is_identified_by_its_host(string server, string registry) =>
         Assert.That(RegistryCredentials.HostOf(server), Is.EqualTo(registry));
 
     [Test]

@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Images;
 
-/// <summary>login and logout, in docker's own file and in the programs that it names.</summary>
+/// <summary>login and logout, with docker's config.json and its credential helpers.</summary>
 [NonParallelizable]
 public sealed class RegistryLoginTests
 {
@@ -54,7 +54,7 @@ public sealed class RegistryLoginTests
     }
 
     [Test]
-    public async Task A_program_keeps_what_docker_gives_to_it()
+    public async Task Credentials_are_stored_in_the_configured_credential_helper()
     {
         config = """{"credsStore":"vault","credHelpers":{"own.example.com":"own"}}""";
         Assert.That((await RunAsync("secret", "login", "-u", "ann", "--password-stdin", "reg.example.com")).Error, Is.Empty);
@@ -76,7 +76,7 @@ public sealed class RegistryLoginTests
     }
 
     [Test]
-    public async Task A_token_of_a_program_is_told_from_a_password()
+    public async Task A_helpers_identity_token_is_distinguished_from_a_password()
     {
         config = """{"credsStore":"vault"}""";
         kept["vault reg.example.com"] = """{"ServerURL":"reg.example.com","Username":"<token>","Secret":"t0k"}""";
@@ -85,7 +85,7 @@ public sealed class RegistryLoginTests
     }
 
     [Test]
-    public async Task A_logout_forgets_it_however_it_was_written()
+    public async Task Logout_removes_credentials_stored_under_a_URL()
     {
         config = """{"auths":{"https://reg.example.com/v1/":{"auth":"YTpi"},"other.example.com":{"auth":"YTpi"}}}""";
         Assert.That((await RunAsync("", "logout", "reg.example.com")).Out, Is.EqualTo("Removed the credentials for reg.example.com\n"));
@@ -98,17 +98,17 @@ public sealed class RegistryLoginTests
     [TestCase("secret", "login -u ann --password-stdin a?b", null, "is not a valid registry")]
     [TestCase("secret", "login -u ann --password-stdin", "[1]", "is not a JSON object")]
     [TestCase("secret", "login -u ann --password-stdin", "{", "is not a JSON object")]
-    public async Task What_cannot_be_is_refused_before_anything_is_sent(string input, string args, string? file, string told)
+    public async Task An_invalid_login_is_rejected_before_any_request(string input, string args, string? file, string expected)
     {
         config = file;
         var outcome = await RunAsync(input, args.Split(' '));
         Assert.That(outcome.ExitCode, Is.Not.Zero);
-        Assert.That(outcome.Error, Does.Contain(told));
+        Assert.That(outcome.Error, Does.Contain(expected));
         Assert.That(daemon.Seen, Is.Empty);
     }
 
     [Test]
-    public async Task A_real_program_is_asked_on_its_input()
+    public async Task A_real_credential_helper_gets_its_request_on_stdin()
     {
         var directory = Directory.CreateTempSubdirectory("swarmnet-helper-");
         var path = System.Environment.GetEnvironmentVariable("PATH");
@@ -132,7 +132,7 @@ public sealed class RegistryLoginTests
     }
 
     [Test]
-    public void The_file_is_its_owners_alone_and_a_link_to_it_stays()
+    public void The_file_is_owner_only_and_a_symlink_to_it_is_preserved()
     {
         var directory = Directory.CreateTempSubdirectory("swarmnet-secret-");
         try
@@ -162,10 +162,10 @@ public sealed class RegistryLoginTests
             ReadFile = path => path == Path && config is not null ? Encoding.UTF8.GetBytes(config) : throw new FileNotFoundException(path),
             WriteSecretFile = (path, content) => config = path == Path ? Encoding.UTF8.GetString(content) : throw new IOException(path),
             OpenInput = () => new MemoryStream(Encoding.UTF8.GetBytes(input)),
-            RunHelper = (name, action, text, _) => Task.FromResult(Help(name, action, text)),
+            RunHelper = (name, action, text, _) => Task.FromResult(FakeHelper(name, action, text)),
         };
 
-    private ProgramAnswer Help(string name, string action, string text)
+    private ProgramAnswer FakeHelper(string name, string action, string text)
     {
         if (action == "store")
             kept[$"{name} {(string)JsonNode.Parse(text)!["ServerURL"]!}"] = text;

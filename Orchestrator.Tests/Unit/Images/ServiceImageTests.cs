@@ -5,7 +5,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Images;
 
-/// <summary>Which image a service gets, and whose credentials go with it.</summary>
+/// <summary>How a service's image is resolved, and which registry credentials are sent with it.</summary>
 public sealed class ServiceImageTests
 {
     private const string Digest = "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
@@ -34,7 +34,7 @@ public sealed class ServiceImageTests
 
     [TestCase("reg.example.com/app", "reg.example.com/app:latest@" + Digest)]
     [TestCase("reg.example.com/app:1", "reg.example.com/app:1@" + Digest)]
-    public async Task A_new_service_is_pinned_to_what_the_tag_means_now(string image, string pinned)
+    public async Task A_new_service_is_pinned_to_the_current_digest(string image, string pinned)
     {
         daemon.On($"GET /distribution/{image}/json", Found);
         var spec = await SentAsync("create", image);
@@ -47,7 +47,7 @@ public sealed class ServiceImageTests
     [TestCase("--no-resolve-image app:1", "app:1")]
     [TestCase($"app:1@{Older}", $"app:1@{Older}")]
     [TestCase("/usr/bin/app", "/usr/bin/app")]
-    public async Task Nobody_is_asked_who_need_not_be(string args, string image)
+    public async Task No_registry_is_queried_unless_needed(string args, string image)
     {
         Assert.That(ImageOf(await SentAsync(["create", .. args.Split(' ')])), Is.EqualTo(image));
         Assert.That(daemon.Seen, Has.Count.EqualTo(1));
@@ -76,18 +76,18 @@ public sealed class ServiceImageTests
     [TestCase(429, "--image app:1", $"app:1@{Older}", "Warning: app:1 keeps its previous digest: no\n")]
     [TestCase(401, "--image app:1", "app:1", "Warning: app:1 is not pinned to a digest: no. Each node resolves the tag itself")]
     [TestCase(401, "--resolve-image always", $"app:1@{Older}", "Warning: app:1 keeps its previous digest: no\n")]
-    public async Task A_registry_that_is_away_replaces_no_task_and_one_that_denies_a_named_image_is_left_to_the_nodes(
-        int status, string args, string image, string says)
+    public async Task A_registry_error_keeps_the_digest_unless_access_to_a_given_image_is_denied(
+        int status, string args, string image, string warning)
     {
         daemon.On("GET /services/web", Service($"app:1@{Older}"));
         daemon.On("GET /distribution/app:1/json", """{"message":"no"}""", status);
         var outcome = await RunAsync(["update", .. args.Split(' '), "web"]);
         Assert.That(ImageOf(JsonNode.Parse(daemon.Seen.Last().Body)!), Is.EqualTo(image));
-        Assert.That(outcome.Error, Does.StartWith(says));
+        Assert.That(outcome.Error, Does.StartWith(warning));
     }
 
     [Test]
-    public async Task A_private_registry_says_how_to_get_in()
+    public async Task A_private_registry_error_suggests_a_login()
     {
         daemon.On("GET /distribution/reg.example.com/app:1/json", """{"message":"no"}""", 401);
         Assert.That((await RunAsync("create", "reg.example.com/app:1")).Error,
@@ -102,7 +102,7 @@ public sealed class ServiceImageTests
     [TestCase("--resolve-image always", $"app:1@{Digest}", Description = "without another image too")]
     [TestCase("--force", $"app:1@{Older}")]
     [TestCase("--env-add A=1", $"app:1@{Older}")]
-    public async Task An_update_asks_when_an_image_is_named(string args, string image)
+    public async Task An_update_resolves_the_tag_when_an_image_is_given(string args, string image)
     {
         daemon.On("GET /services/web", Service($"app:1@{Older}"));
         daemon.On("GET /distribution/app:1/json", Found).On("GET /distribution/app:2/json", Found);
@@ -120,7 +120,7 @@ public sealed class ServiceImageTests
 
     [TestCase("reg.example.com/app:1", "ann", "secret", "reg.example.com")]
     [TestCase("app:1", "bob", "hub", "https://index.docker.io/v1/")]
-    public async Task Credentials_of_the_images_registry_go_along(string image, string user, string password, string server)
+    public async Task Credentials_of_the_images_registry_are_sent(string image, string user, string password, string server)
     {
         daemon.On($"GET /distribution/{image}/json", Found);
         await SentAsync("create", "--with-registry-auth", image);
@@ -144,7 +144,7 @@ public sealed class ServiceImageTests
     }
 
     [Test]
-    public async Task Who_is_not_logged_in_is_told_and_goes_on()
+    public async Task Missing_credentials_cause_only_a_warning()
     {
         var outcome = await RunAsync("create", "--with-registry-auth", "other.example.com/app");
         Assert.That(outcome.ExitCode, Is.Zero);

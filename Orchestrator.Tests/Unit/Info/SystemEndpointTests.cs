@@ -2,7 +2,7 @@ using Orchestrator.Manager.Api;
 
 namespace Orchestrator.Tests.Unit.Info;
 
-/// <summary>What a node answers whatever its part in a cluster is.</summary>
+/// <summary>Endpoints that every node serves, regardless of its role.</summary>
 public sealed class SystemEndpointTests
 {
     private ApiHost host = null!;
@@ -24,7 +24,7 @@ public sealed class SystemEndpointTests
     [TestCase("HEAD", "/_ping", "")]
     [TestCase("HEAD", "/v1.41/_ping", "")]
     [TestCase("GET", "/_ping", "OK")]
-    public async Task A_ping_says_which_versions_are_spoken(string method, string path, string body)
+    public async Task A_ping_reports_the_API_version(string method, string path, string body)
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), path);
         using var response = await host.Client.SendAsync(request);
@@ -38,7 +38,7 @@ public sealed class SystemEndpointTests
     }
 
     [Test]
-    public async Task A_node_outside_says_so_and_refuses_managers_work()
+    public async Task A_node_without_a_cluster_is_inactive_and_rejects_manager_requests()
     {
         var info = (await host.GetAsync("/v1.50/info")).Json["Swarm"]!;
         Assert.That(info.ToJsonString(), Is.EqualTo(
@@ -52,7 +52,7 @@ public sealed class SystemEndpointTests
     }
 
     [Test]
-    public async Task A_worker_says_so_and_refuses_managers_work()
+    public async Task A_worker_reports_its_role_and_rejects_manager_requests()
     {
         host.Node.Status = new LocalNodeStatus
         {
@@ -81,7 +81,7 @@ public sealed class SystemEndpointTests
     }
 
     [Test]
-    public async Task A_manager_tells_who_belongs_to_the_group_and_how_much_it_can_lose()
+    public async Task A_manager_reports_the_Raft_members_and_the_quorum_margin()
     {
         await host.AsManagerAsync();
         host.Group.Status = FakeGroup.Of("m2", FakeGroup.Member(FakeNode.Id.Value), FakeGroup.Member("m2"),
@@ -95,7 +95,7 @@ public sealed class SystemEndpointTests
     }
 
     [Test]
-    public async Task A_manager_without_a_leader_says_so_and_answers_all_the_same()
+    public async Task A_manager_without_a_leader_still_serves_info_with_an_error()
     {
         await host.AsManagerAsync();
         host.Group.Status = FakeGroup.Of(null, FakeGroup.Member(FakeNode.Id.Value), FakeGroup.Member("m2", isReachable: false));
@@ -118,14 +118,14 @@ public sealed class SystemEndpointTests
     [TestCase("/containers/json", "[]")]
     [TestCase("/images/json", "[]")]
     [TestCase("/volumes", """{"Volumes":[],"Warnings":null}""")]
-    public async Task Lists_of_what_is_not_here_are_empty(string path, string body) =>
+    public async Task Lists_of_engine_only_resources_are_empty(string path, string body) =>
         Assert.That((await host.GetAsync("/v1.50" + path)).Body.Trim(), Is.EqualTo(body));
 
     [TestCase("/containers/x/json", "No such container: x")]
     [TestCase("/images/reg.example.com:5000/team/app:1/json", "No such image: reg.example.com:5000/team/app:1")]
     [TestCase("/volumes/x", "No such volume: x")]
     [TestCase("/plugins/x/json", "No such plugin: x")]
-    public async Task Objects_of_what_is_not_here_are_not_found(string path, string message)
+    public async Task Engine_only_objects_are_not_found(string path, string message)
     {
         var answer = await host.GetAsync("/v1.50" + path);
         Assert.That(answer.Status, Is.EqualTo(404));

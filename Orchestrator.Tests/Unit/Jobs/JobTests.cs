@@ -2,13 +2,13 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Jobs;
 
-/// <summary>Jobs from the terminal: what a script sees of their end.</summary>
+/// <summary>The CLI's job commands, including their output and exit codes.</summary>
 public sealed class JobTests
 {
     [TestCase("complete", false, 0, "0")]
     [TestCase("failed", false, 1, "7")]
     [TestCase("failed", true, 7, "7")]
-    public async Task Who_waits_for_a_job_gets_its_code(string outcome, bool passesOn, int exitCode, string printed)
+    public async Task Wait_prints_the_jobs_exit_code(string outcome, bool passesOn, int exitCode, string printed)
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/job", Job($$"""{"Number":2,"StartedAt":"2030-01-01T00:00:00Z","EndedAt":"2030-01-01T00:01:00Z","Outcome":"{{outcome}}","Message":"1 of 1 tasks failed for good"}"""))
@@ -23,7 +23,7 @@ public sealed class JobTests
 
     [TestCase("wait")]
     [TestCase("run")]
-    public async Task What_is_no_job_has_no_end(string verb)
+    public async Task Wait_and_run_reject_a_service_that_is_not_a_job(string verb)
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/web", """{"ID":"s1","Version":{"Index":1},"Spec":{"Name":"web","Mode":{"Replicated":{"Replicas":1}}}}""");
@@ -42,7 +42,7 @@ public sealed class JobTests
     [TestCase("--live-start-period", "1m", """ "swarmnet.live.start-period":"1m0s" """)]
     [TestCase("--live-retries", "5", """ "swarmnet.live.retries":"5" """)]
     [TestCase("--update-canary", "2", """ "swarmnet.update-canary":"2" """)]
-    public async Task What_docker_has_no_field_for_travels_as_a_label(string flag, string value, string label)
+    public async Task Options_without_a_Docker_field_are_sent_as_labels(string flag, string value, string label)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /services/create", """{"ID":"s1"}""", 201);
         var run = await CliRun.RunAsync(daemon, "service", "create", "-d", "--no-resolve-image", "--mode", "replicated-job", flag, value, "app:1");

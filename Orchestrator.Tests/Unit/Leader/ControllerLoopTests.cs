@@ -49,7 +49,7 @@ public sealed class ControllerLoopTests
     }
 
     [Test]
-    public async Task A_decision_that_is_refused_for_ever_is_made_again_less_and_less_often(CancellationToken ct)
+    public async Task A_rejected_decision_is_retried_with_exponential_backoff(CancellationToken ct)
     {
         var outdated = store.Current.Node(new NodeId("a"))! with { Meta = new ObjectMeta { Version = 77 } };
         var controller = new ScriptedController(_ => new ControllerDecision(
@@ -86,7 +86,7 @@ public sealed class ControllerLoopTests
     }
 
     [Test]
-    public void What_a_node_says_of_a_task_that_runs_on_is_no_reason_to_look_at_its_service()
+    public void A_status_message_of_a_running_task_triggers_no_reconciliation()
     {
         var plane = new ControlPlane();
         plane.AddNode("a");

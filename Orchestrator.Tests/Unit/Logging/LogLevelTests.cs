@@ -15,12 +15,12 @@ public sealed class LogLevelTests
     [TestCase("debug", "Microsoft.AspNetCore.Server.Kestrel", LogLevel.Warning, true)]
     [TestCase("http=trace", "Microsoft.AspNetCore.Server.Kestrel", LogLevel.Trace, true)]
     [TestCase("WARN", "Orchestrator.Agents.Worker", LogLevel.Information, false)]
-    public void An_area_has_its_own_level_or_that_of_all(string text, string category, LogLevel level, bool isWritten) =>
+    public void An_area_uses_its_own_or_the_default_level(string text, string category, LogLevel level, bool isWritten) =>
         Assert.That(new LogLevels(text).Allows(category, level), Is.EqualTo(isWritten));
 
     [TestCase("loud", "'loud' is not a valid log level: use one of trace, debug, info, warning, error")]
     [TestCase("info,disks=debug", "unknown log area 'disks': use one of agents, api,")]
-    public async Task What_makes_no_sense_is_refused_and_changes_nothing(string text, string why)
+    public async Task An_invalid_level_is_rejected_and_changes_nothing(string text, string why)
     {
         await using var host = await ApiHost.StartAsync();
         await host.PostAsync("/swarmnet/v1/log-level", """{"Level":"warning,api=info"}""");

@@ -64,7 +64,7 @@ public sealed class LogBrokerTests
     }
 
     [Test]
-    public async Task A_node_that_still_has_to_find_the_manager_is_waited_for(CancellationToken ct)
+    public async Task A_node_that_has_not_connected_yet_is_waited_for(CancellationToken ct)
     {
         var reading = CollectAsync([(one, "a")], ct);
         await using var agent = await ScriptedAgent.OpenAsync(manager, one, ct);
@@ -75,7 +75,7 @@ public sealed class LogBrokerTests
     }
 
     [Test]
-    public async Task A_node_that_goes_away_before_it_answers_is_named(CancellationToken ct)
+    public async Task A_node_that_disconnects_before_responding_is_reported(CancellationToken ct)
     {
         var agent = await ScriptedAgent.ConnectAsync(manager, one, ct);
         var reading = CollectAsync([(one, "a")], ct);
@@ -102,7 +102,7 @@ public sealed class LogBrokerTests
     }
 
     [Test]
-    public async Task A_reader_that_is_cancelled_before_anything_came_leaves_nothing(CancellationToken ct)
+    public async Task A_reader_cancelled_before_the_first_line_leaks_nothing(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, one, ct);
         using var reader = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -118,7 +118,7 @@ public sealed class LogBrokerTests
     }
 
     [Test]
-    public async Task A_stream_that_ends_in_good_order_before_the_logs_do_has_broken_off(CancellationToken ct)
+    public async Task A_stream_closed_without_the_end_marker_is_reported_as_interrupted(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, one, ct);
         var reading = CollectAsync([(one, "a")], ct);
@@ -145,7 +145,7 @@ public sealed class LogBrokerTests
     }
 
     [Test]
-    public async Task A_line_of_a_task_that_nobody_asked_for_breaks_the_stream(CancellationToken ct)
+    public async Task A_line_of_an_unrequested_task_aborts_the_stream(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, one, ct);
         var reading = CollectAsync([(one, "a")], ct);
@@ -157,7 +157,7 @@ public sealed class LogBrokerTests
     }
 
     [Test]
-    public async Task Many_readers_that_leave_early_leave_nothing(CancellationToken ct)
+    public async Task Many_readers_that_stop_early_leak_nothing(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, one, ct);
         for (var i = 0; i < 200; i++)

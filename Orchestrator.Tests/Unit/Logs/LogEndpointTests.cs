@@ -58,7 +58,7 @@ public sealed class LogEndpointTests
     }
 
     [Test]
-    public async Task A_pattern_that_is_none_is_refused_with_its_place()
+    public async Task An_invalid_regex_is_rejected_with_the_offset()
     {
         var answer = await host.GetAsync("/services/web/logs?stdout=1&regex=a(");
         Assert.That((answer.Status, answer.Message), Is.EqualTo((400, "regex: Invalid pattern 'a(' at offset 2. Not enough )'s.")));
@@ -133,7 +133,7 @@ public sealed class LogEndpointTests
     }
 
     [Test]
-    public async Task What_could_not_be_read_is_said_at_the_end_so_that_the_rest_is_seen()
+    public async Task Read_errors_are_reported_after_the_available_lines()
     {
         var task = await host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value);
         host.Logs.Say(task.Id, "node is down\n", LogStream.System);
@@ -175,7 +175,7 @@ public sealed class LogEndpointTests
         var task = await host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value);
         await using (var stream = await FollowAsync())
         {
-            // Who leaves before a reader has begun has none to stop.
+            // Wait for a line, so that a reader has started before the client disconnects.
             host.Logs.Say(task.Id, "one\n");
             Assert.That(await FrameAsync(stream), Is.EqualTo("1:one\n"));
         }
@@ -183,7 +183,7 @@ public sealed class LogEndpointTests
     }
 
     [Test]
-    public async Task Whoever_follows_a_manager_that_stops_being_one_is_cut_off()
+    public async Task A_followed_log_is_aborted_when_the_node_stops_being_a_manager()
     {
         await using var stream = await FollowAsync();
         host.Context.Manager = null;
@@ -238,12 +238,12 @@ public sealed class LogEndpointTests
 
     private static async Task<string?> FrameAsync(Stream stream)
     {
-        using var patience = new CancellationTokenSource(ApiHost.Patience);
+        using var timeout = new CancellationTokenSource(ApiHost.Patience);
         var header = new byte[8];
-        if (await stream.ReadAtLeastAsync(header, 8, throwOnEndOfStream: false, patience.Token) < 8)
+        if (await stream.ReadAtLeastAsync(header, 8, throwOnEndOfStream: false, timeout.Token) < 8)
             return null;
         var text = new byte[BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(4))];
-        await stream.ReadExactlyAsync(text, patience.Token);
+        await stream.ReadExactlyAsync(text, timeout.Token);
         return $"{header[0]}:{Encoding.UTF8.GetString(text)}";
     }
 }

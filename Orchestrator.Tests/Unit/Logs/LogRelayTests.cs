@@ -32,7 +32,7 @@ public sealed class LogRelayTests
     }
 
     [Test]
-    public async Task A_manager_that_does_not_lead_reads_logs_through_the_one_that_does(CancellationToken ct)
+    public async Task A_follower_reads_logs_through_the_leader(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(leader, node, ct);
         var reading = CollectAsync(Relay(leader.Address.Authority), ct);
@@ -47,7 +47,7 @@ public sealed class LogRelayTests
     }
 
     [Test]
-    public async Task What_the_leader_misses_is_said(CancellationToken ct) => Assert.That(
+    public async Task An_unavailable_node_is_reported(CancellationToken ct) => Assert.That(
         await CollectAsync(Relay(leader.Address.Authority), ct),
         Is.EqualTo(new[] { "System its node is not available\n" }));
 
@@ -66,7 +66,7 @@ public sealed class LogRelayTests
     }
 
     [Test]
-    public async Task A_manager_that_does_not_lead_any_more_refuses_in_its_words(CancellationToken ct)
+    public async Task The_rejection_by_a_former_leader_is_reported(CancellationToken ct)
     {
         await leader.StopLeadingAsync();
         Assert.That(
@@ -75,7 +75,7 @@ public sealed class LogRelayTests
     }
 
     [Test]
-    public async Task A_leader_that_is_lost_while_it_sends_lines_leaves_a_line_that_says_so(CancellationToken ct)
+    public async Task Losing_the_leader_mid_stream_is_reported_in_the_log(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(leader, node, ct);
         await using var lines = Relay(leader.Address.Authority).ReadAsync(Tasks, Everything, ct).GetAsyncEnumerator(ct);

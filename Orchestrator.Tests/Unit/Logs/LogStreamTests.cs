@@ -9,7 +9,7 @@ namespace Orchestrator.Tests.Unit.Logs;
 [NonParallelizable]
 internal sealed class LogStreamTests
 {
-    private const int MostStreams = 8;
+    private const int StreamLimit = 8;
 
     private AgentRig _rig = null!;
     private ScriptedManager _manager = null!;
@@ -18,7 +18,7 @@ internal sealed class LogStreamTests
     [SetUp]
     public async Task SetUp()
     {
-        _rig = new AgentRig { MaxStreams = MostStreams };
+        _rig = new AgentRig { MaxStreams = StreamLimit };
         _manager = await _rig.AddManagerAsync();
         _rig.Start(_manager.Address);
         _session = await _manager.SessionAsync();
@@ -30,11 +30,11 @@ internal sealed class LogStreamTests
     public async Task TearDown() => await _rig.DisposeAsync();
 
     [Test]
-    public async Task The_logs_of_all_asked_tasks_come_in_order_on_a_stream_of_their_own()
+    public async Task Logs_of_all_requested_tasks_arrive_in_order_on_a_dedicated_stream()
     {
         _rig.Runtime.LogLines = 1000;
 
-        await AskAsync("r1", follow: false, 1, 2);
+        await RequestAsync("r1", follow: false, 1, 2);
 
         Assert.That(await EndAsync("r1"), Is.EqualTo("complete"));
         Assert.That(_manager.Logs["r1"], Has.Count.EqualTo(2000));
@@ -45,7 +45,7 @@ internal sealed class LogStreamTests
     [Test]
     public async Task A_followed_log_ends_when_the_manager_cancels_it()
     {
-        await AskAsync("r1", follow: true, 1);
+        await RequestAsync("r1", follow: true, 1);
         await Eventually.TrueAsync(() => Lines("r1") == 2, "the lines so far have come");
         Assert.That(_rig.Runtime.OpenLogs, Is.EqualTo(1));
 
@@ -58,7 +58,7 @@ internal sealed class LogStreamTests
     [Test]
     public async Task A_session_that_ends_closes_its_log_streams()
     {
-        await AskAsync("r1", follow: true, 1);
+        await RequestAsync("r1", follow: true, 1);
         await Eventually.TrueAsync(() => Lines("r1") == 2, "the lines so far have come");
 
         _session.Close();
@@ -73,7 +73,7 @@ internal sealed class LogStreamTests
             ? throw new RuntimeException(RuntimeFailure.Rejected, "the log driver \"none\" cannot be read")
             : Task.CompletedTask;
 
-        await AskAsync("r1", follow: false, 1, 7);
+        await RequestAsync("r1", follow: false, 1, 7);
         await EndAsync("r1");
 
         Assert.That(_manager.Logs["r1"].Select(line => line.Stream), Is.All.EqualTo(LogStream.System));
@@ -85,17 +85,17 @@ internal sealed class LogStreamTests
     }
 
     [Test]
-    public async Task Above_the_limit_a_request_is_told_so()
+    public async Task A_request_above_the_stream_limit_gets_an_error_line()
     {
-        for (var request = 0; request < MostStreams; request++)
-            await AskAsync($"open{request}", follow: true, 1);
-        await Eventually.TrueAsync(() => _rig.Runtime.OpenLogs == MostStreams, "all these streams are open");
+        for (var request = 0; request < StreamLimit; request++)
+            await RequestAsync($"open{request}", follow: true, 1);
+        await Eventually.TrueAsync(() => _rig.Runtime.OpenLogs == StreamLimit, "all these streams are open");
 
-        await AskAsync("next", follow: true, 1);
+        await RequestAsync("next", follow: true, 1);
 
         Assert.That(await EndAsync("next"), Is.EqualTo("complete"));
         Assert.That(Text(_manager.Logs["next"].Single()), Does.EndWith("this node has too many open log streams\n"));
-        Assert.That(_rig.Runtime.OpenLogs, Is.EqualTo(MostStreams));
+        Assert.That(_rig.Runtime.OpenLogs, Is.EqualTo(StreamLimit));
     }
 
     [Test]
@@ -105,7 +105,7 @@ internal sealed class LogStreamTests
 
         await OpenFilesAfterAsync(1000, "many");
 
-        // Other tests' sockets close in the background of this process too: the number has to come down, not to be there at once.
+        // Sockets of other tests also close in the background, so wait for the count to drop.
         await Eventually.TrueAsync(
             () => OpenFiles() <= before + 5, "the open files are as few as before", () => $"{before}, now {OpenFiles()}");
         Assert.That(_rig.Runtime.OpenLogs, Is.Zero);
@@ -113,11 +113,11 @@ internal sealed class LogStreamTests
 
     private async Task<int> OpenFilesAfterAsync(int streams, string name)
     {
-        // The node counts a stream for a moment longer than anybody here can see it.
-        foreach (var some in Enumerable.Range(0, streams).Select(stream => $"{name}{stream}").Chunk(MostStreams / 2))
+        // The node keeps counting a stream briefly after the test sees it close.
+        foreach (var some in Enumerable.Range(0, streams).Select(stream => $"{name}{stream}").Chunk(StreamLimit / 2))
         {
             foreach (var id in some)
-                await AskAsync(id, follow: true, 1);
+                await RequestAsync(id, follow: true, 1);
             await Eventually.True("the lines so far have come", () => some.All(id => Lines(id) == 2), pauseMs: 1);
             foreach (var id in some)
                 await _session.SendAsync(new LogCancel { RequestId = id });
@@ -131,7 +131,7 @@ internal sealed class LogStreamTests
     private static int OpenFiles() => Directory.GetFiles("/proc/self/fd")
         .Count(file => new FileInfo(file).LinkTarget?.EndsWith(".dll", StringComparison.Ordinal) != true);
 
-    private Task AskAsync(string id, bool follow, params int[] tasks) => _session.SendAsync(new LogRequest
+    private Task RequestAsync(string id, bool follow, params int[] tasks) => _session.SendAsync(new LogRequest
     {
         RequestId = id,
         Tasks = [.. tasks.Select(Assignments.Id)],

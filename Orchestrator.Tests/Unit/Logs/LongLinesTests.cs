@@ -8,7 +8,7 @@ public sealed class LongLinesTests
     private const int Piece = 64 * 1024;
 
     [Test]
-    public async Task A_line_in_pieces_is_whole_again_although_others_come_between()
+    public async Task A_split_line_is_reassembled_despite_interleaved_lines()
     {
         var text = Encoding.UTF8.GetBytes(new string('é', 70_000) + "\n");
         var pieces = text.Chunk(Piece).Select(piece => Of("a", piece)).ToArray();

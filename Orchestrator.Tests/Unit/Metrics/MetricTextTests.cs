@@ -6,7 +6,7 @@ using static Orchestrator.Core.Primitives.Instruments;
 
 namespace Orchestrator.Tests.Unit.Metrics;
 
-/// <summary>The text format, to the character.</summary>
+/// <summary>The exact Prometheus text format.</summary>
 [NonParallelizable]
 public sealed class MetricTextTests
 {
@@ -16,7 +16,7 @@ public sealed class MetricTextTests
     public void End() => meter.Dispose();
 
     [Test]
-    public void Texts_of_users_cannot_leave_their_label()
+    public void Label_values_and_help_texts_are_escaped()
     {
         var gauge = meter.CreateGauge<long>("tasks", null, "a \\ and\na line");
         Assert.That(Written(text => text.Add(gauge, 3, [Label("service", "a\"} 9\nb\\é"), Label("state", "")])), Is.EqualTo("""
@@ -45,7 +45,7 @@ public sealed class MetricTextTests
     }
 
     [Test]
-    public void Buckets_of_a_histogram_hold_all_below_them()
+    public void Histogram_buckets_are_cumulative()
     {
         var totals = new InstrumentTotals(meter.CreateHistogram("wait_seconds", null, "Wait", null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.5, 1] }));
@@ -64,14 +64,14 @@ public sealed class MetricTextTests
     }
 
     [Test]
-    public void A_counter_shows_before_it_has_counted()
+    public void An_unused_counter_is_exported_as_zero()
     {
         var totals = new InstrumentTotals(meter.CreateCounter<long>("none_total", null, "None"));
         Assert.That(Written(totals.Write), Does.EndWith("\nnone_total 0\n"));
     }
 
     [Test]
-    public void Threads_that_count_together_lose_nothing()
+    public void Concurrent_increments_are_not_lost()
     {
         var totals = new InstrumentTotals(meter.CreateCounter<long>("many_total", null, "Many"));
         System.Threading.Tasks.Parallel.For(0, 10_000, _ => totals.Add(1, []));

@@ -2,7 +2,6 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Metrics;
 
-/// <summary>What Prometheus gets from a node.</summary>
 [NonParallelizable]
 public sealed class MetricsEndpointTests
 {
@@ -15,7 +14,7 @@ public sealed class MetricsEndpointTests
     public async Task StopAsync() => await host.DisposeAsync();
 
     [Test]
-    public async Task Numbers_of_the_state_have_the_names_of_Dockers_managers()
+    public async Task State_metrics_use_Dockers_metric_names()
     {
         await host.ApplyAsync(Change.Create(ApiHost.SampleNode("lost", "host2") with
         {
@@ -47,7 +46,7 @@ public sealed class MetricsEndpointTests
     }
 
     [Test]
-    public async Task A_changed_state_shows_at_the_next_look()
+    public async Task A_state_change_shows_in_the_next_scrape()
     {
         Assert.That(await LinesAsync(), Does.Contain("swarm_manager_services_total 0"));
         await host.CreateServiceAsync("web");
@@ -68,7 +67,7 @@ public sealed class MetricsEndpointTests
     }
 
     [Test]
-    public async Task A_worker_tells_what_it_is_and_nothing_of_the_cluster()
+    public async Task A_worker_exports_its_role_and_no_cluster_metrics()
     {
         host.Context.Manager = null;
         host.Node.Status = host.Node.Status with
@@ -85,7 +84,7 @@ public sealed class MetricsEndpointTests
     }
 
     [Test]
-    public async Task What_a_task_uses_has_its_service_and_node()
+    public async Task Task_usage_is_labeled_with_service_and_node()
     {
         host.Node.Use =
         [
@@ -109,7 +108,7 @@ public sealed class MetricsEndpointTests
     }
 
     [Test]
-    public async Task It_answers_without_a_leader()
+    public async Task Metrics_are_served_without_a_leader()
     {
         host.Group.Status = FakeGroup.Of(null, FakeGroup.Member("manager1id"), FakeGroup.Member("manager2", isReachable: false));
         host.Proposer.Barrier = ct => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, ct);

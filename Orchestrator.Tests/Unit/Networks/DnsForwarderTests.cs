@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.Networks;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
-/// <summary>Name servers of the test itself, on the machine's loopback, stand for the host's.</summary>
+/// <summary>Fake name servers on loopback stand in for the host's upstream servers.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class DnsForwarderTests
 {
@@ -22,12 +22,12 @@ public sealed class DnsForwarderTests
     }
 
     [Test]
-    public async Task What_a_server_says_comes_back_as_it_was_asked()
+    public async Task A_response_has_the_ID_and_letter_case_of_the_clients_query()
     {
-        var asked = new List<byte[]>();
+        var queries = new List<byte[]>();
         var server = Server(question =>
         {
-            asked.Add(question);
+            queries.Add(question);
             return [DnsMessages.Reply(Lower(question), 0, "192.0.2.7")];
         });
 
@@ -35,11 +35,11 @@ public sealed class DnsForwarderTests
 
         Assert.That(answer.Records, Is.EqualTo(new[] { "192.0.2.7 60" }));
         Assert.That((answer.Id, answer.Name), Is.EqualTo((0x1234, "ExAmple.com")));
-        Assert.That(asked.Single()[..2], Is.Not.EqualTo(new byte[] { 0x12, 0x34 }), "nobody outside can guess the number");
+        Assert.That(queries.Single()[..2], Is.Not.EqualTo(new byte[] { 0x12, 0x34 }), "nobody outside can guess the number");
     }
 
     [Test]
-    public async Task Answers_to_other_questions_do_not_count()
+    public async Task Responses_to_other_queries_are_ignored()
     {
         var server = Server(question =>
         [
@@ -52,7 +52,7 @@ public sealed class DnsForwarderTests
 
     [TestCase(2)]
     [TestCase(5)]
-    public async Task The_next_server_is_asked_when_one_cannot_say(int reason)
+    public async Task The_next_server_is_queried_after_SERVFAIL_or_REFUSED(int reason)
     {
         var first = Server(question => [DnsMessages.Reply(question, reason)]);
         var second = Server(question => [DnsMessages.Reply(question, 0, "192.0.2.7")]);
@@ -61,7 +61,7 @@ public sealed class DnsForwarderTests
     }
 
     [Test]
-    public async Task Nobody_else_is_asked_about_a_name_that_does_not_exist()
+    public async Task NXDOMAIN_is_not_retried_on_another_server()
     {
         var first = Server(question => [DnsMessages.Reply(question, 3)]);
         var second = Server(question => [DnsMessages.Reply(question, 0, "192.0.2.7")]);
@@ -69,7 +69,7 @@ public sealed class DnsForwarderTests
     }
 
     [Test]
-    public async Task A_server_that_is_silent_costs_its_turn_once()
+    public async Task An_unresponsive_server_delays_only_the_first_query()
     {
         var silent = Server(_ => []);
         var second = Server(question => [DnsMessages.Reply(question, 0, "192.0.2.7")]);
@@ -137,7 +137,7 @@ public sealed class DnsForwarderTests
     [TestCase("nameserver 192.0.2.1\nnameserver 192.0.2.2\nnameserver 192.0.2.3\nnameserver 192.0.2.4",
         "192.0.2.1:53,192.0.2.2:53,192.0.2.3:53")]
     [TestCase("", "127.0.0.1:53")]
-    public void The_hosts_servers_are_read_as_its_own_programs_do(string text, string expected)
+    public void Name_servers_are_parsed_like_the_system_resolver_does(string text, string expected)
     {
         using var file = new MemoryStream(System.Text.Encoding.UTF8.GetBytes(text));
         Assert.That(string.Join(',', DnsServers.Read(file)), Is.EqualTo(expected));
@@ -160,7 +160,7 @@ public sealed class DnsForwarderTests
         return new DnsForwarder(file, new Chance(() => 0.5), time);
     }
 
-    /// <summary>Answers each question with these messages, until the test ends.</summary>
+    /// <summary>Starts a server that responds to each query with these messages until the test ends.</summary>
     private IPEndPoint Server(Func<byte[], byte[][]> answer)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);

@@ -45,7 +45,7 @@ public sealed class EngineNetworkKeeperTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task The_runtime_is_told_all_networks_at_each_change()
+    public async Task The_runtime_receives_all_networks_at_each_change()
     {
         _known.Take(new NetworkSet
         {
@@ -56,14 +56,14 @@ public sealed class EngineNetworkKeeperTests : IAsyncDisposable
                 Network("lan") with { ForeignDriver = "macvlan", ConfigFrom = "lan-config", Options = StringMap.Empty.Add("a", "b") },
             ],
         });
-        await ToldAsync(1, "lan macvlan lan-config a=b", "shop   ");
+        await AssertSentAsync(1, "lan macvlan lan-config a=b", "shop   ");
 
         _known.Take(new NetworkSet { GoneNetworks = [new NetworkId("lan")], Networks = [Network("back")] });
-        await ToldAsync(2, "back   ", "shop   ");
+        await AssertSentAsync(2, "back   ", "shop   ");
     }
 
     [Test]
-    public async Task A_runtime_that_does_not_take_them_is_told_again()
+    public async Task A_failed_network_update_is_retried()
     {
         _runtime.Before = (_, _) => throw new RuntimeException(RuntimeFailure.Unavailable, "the engine is away");
         _known.Take(new NetworkSet { Complete = true, Networks = [Network("shop")] });
@@ -72,11 +72,11 @@ public sealed class EngineNetworkKeeperTests : IAsyncDisposable
 
         _runtime.Before = static (_, _) => Task.CompletedTask;
         _clock.Advance(TimeSpan.FromSeconds(5));
-        await ToldAsync(1, "shop   ");
+        await AssertSentAsync(1, "shop   ");
     }
 
     [Test]
-    public async Task Before_a_manager_has_spoken_the_runtime_keeps_what_it_has()
+    public async Task The_runtime_keeps_its_networks_until_the_first_manager_update()
     {
         _keeper.Look();
         _known.Take(new NetworkSet { Complete = true, Networks = [Network("shop")] });
@@ -84,7 +84,7 @@ public sealed class EngineNetworkKeeperTests : IAsyncDisposable
         Assert.That(_runtime.KeptNetworks.First().Single().Name, Is.EqualTo("shop"));
     }
 
-    private async Task ToldAsync(int times, params string[] networks)
+    private async Task AssertSentAsync(int times, params string[] networks)
     {
         await Eventually.True("the runtime is told", () => _runtime.KeptNetworks.Count == times);
         Assert.That(

@@ -18,7 +18,7 @@ using Orchestrator.Tests.Unit.Sessions.Agents;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
-/// <summary>Containers that are no tasks, with a real socket and a scripted manager.</summary>
+/// <summary>Standalone containers on attachable networks, with a real socket and a scripted manager.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [CancelAfter(60_000)]
 public sealed class GuestTests : IAsyncDisposable
@@ -29,7 +29,7 @@ public sealed class GuestTests : IAsyncDisposable
     private readonly TemporaryDirectory _directory = new();
     private readonly TestPki _pki = new(TimeProvider.System.GetUtcNow().AddDays(-1));
     private readonly CancellationTokenSource _stop = new();
-    private readonly ConcurrentQueue<string> _asked = new();
+    private readonly ConcurrentQueue<string> _requests = new();
     private readonly FakeNodeNetwork _network = new();
     private readonly KnownNetworks _known = new();
     private readonly List<Task> _loops = [];
@@ -77,90 +77,90 @@ public sealed class GuestTests : IAsyncDisposable
     }
 
     [Test]
-    public async Task A_container_joins_with_an_address_of_the_managers_and_gives_it_back()
+    public async Task A_container_gets_an_address_from_the_managers_and_releases_it()
     {
-        Know();
-        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Is.EqualTo("""{"Attachment":"addr@10.0.1.9","Error":""}"""));
+        SetNetworks();
+        Assert.That(await SendAsync("""{"Join":"abc","Network":"e1"}"""), Is.EqualTo("""{"Attachment":"addr@10.0.1.9","Error":""}"""));
         Assert.That(_network.Prepared, Is.EqualTo(new[] { new TaskId("abc") }));
 
-        Assert.That(await AskAsync("""{"Leave":"abc"}"""), Does.Contain("\"Error\":\"\""));
+        Assert.That(await SendAsync("""{"Leave":"abc"}"""), Does.Contain("\"Error\":\"\""));
         Assert.That(_network.Released, Is.EqualTo(new[] { new TaskId("abc") }));
-        Assert.That(_asked, Is.EqualTo(new[] { "attach abc to shop", "detach abc" }));
+        Assert.That(_requests, Is.EqualTo(new[] { "attach abc to shop", "detach abc" }));
     }
 
     [TestCase("e2", GuestAnswer.NotAttachable)]
     [TestCase("e3", "does not belong to the cluster")]
     [TestCase("e9", "does not belong to the cluster")]
-    public async Task Who_may_not_join_is_told_why(string network, string reason)
+    public async Task A_rejected_join_reports_the_reason(string network, string reason)
     {
-        Know();
+        SetNetworks();
         Assert.That(
             await _desk.AnswerAsync(new GuestQuestion(Join: "abc", Network: network), default),
             Has.Property(nameof(GuestAnswer.Error)).Contains(reason));
-        Assert.That(_asked, Is.Empty);
+        Assert.That(_requests, Is.Empty);
     }
 
     [Test]
-    public async Task Managers_do_not_hear_of_tasks_that_leave()
+    public async Task No_detach_request_is_sent_for_a_task()
     {
-        Know("guest");
+        SetNetworks("guest");
         Assert.That(await _desk.AnswerAsync(new GuestQuestion(Leave: "task"), default), Is.EqualTo(new GuestAnswer()));
         await _desk.AnswerAsync(new GuestQuestion(Leave: "guest"), default);
-        Assert.That(_asked, Is.EqualTo(new[] { "detach guest" }), "an earlier daemon let it in");
+        Assert.That(_requests, Is.EqualTo(new[] { "detach guest" }), "an earlier daemon let it in");
     }
 
     [Test]
-    public async Task A_manager_that_refuses_or_talks_nonsense_is_quoted()
+    public async Task A_managers_rejection_or_invalid_response_is_reported()
     {
-        Know();
+        SetNetworks();
         _manager.Other = async context =>
         {
             context.Response.StatusCode = StatusCodes.Status409Conflict;
             await context.Response.WriteAsync("network shop has no address left");
         };
-        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("network shop has no address left"));
+        Assert.That(await SendAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("network shop has no address left"));
         _manager.Other = static context => context.Response.WriteAsync("<html>");
-        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("did not respond as a manager"));
+        Assert.That(await SendAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("did not respond as a manager"));
     }
 
     [Test]
-    public async Task Who_waits_for_managers_in_vain_is_not_told_that_the_daemon_is_away()
+    public async Task A_join_timeout_blames_the_managers_and_not_the_daemon()
     {
-        Know();
-        var isAsked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        SetNetworks();
+        var isCalled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _runtime.Before = async (_, ct) =>
         {
-            isAsked.SetResult();
+            isCalled.SetResult();
             await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, ct);
         };
-        var answer = AskAsync("""{"Join":"abc","Network":"e1"}""");
-        await isAsked.Task;
+        var answer = SendAsync("""{"Join":"abc","Network":"e1"}""");
+        await isCalled.Task;
         _clock.Advance(TimeSpan.FromSeconds(8));
         Assert.That(await answer, Does.Contain("no manager responded within 8 s"));
     }
 
     [Test]
-    public async Task A_question_that_is_none_keeps_nobody_else_from_an_answer()
+    public async Task Malformed_requests_do_not_block_later_ones()
     {
-        Know();
+        SetNetworks();
         for (var i = 0; i < 20; i++)
-            Assert.That(await AskAsync("{nonsense"), Is.Empty);
-        Assert.That(await AskAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("addr@10.0.1.9"));
+            Assert.That(await SendAsync("{nonsense"), Is.Empty);
+        Assert.That(await SendAsync("""{"Join":"abc","Network":"e1"}"""), Does.Contain("addr@10.0.1.9"));
     }
 
     [Test]
-    public async Task Addresses_of_containers_that_left_unheard_are_given_back_at_the_second_look()
+    public async Task Addresses_of_vanished_containers_are_released_at_the_second_sweep()
     {
-        Know("aaaaaaaaaaaa11", "bbbbbbbbbbbb22");
+        SetNetworks("aaaaaaaaaaaa11", "bbbbbbbbbbbb22");
         _network.Endpoints = ["bbbbbbbbbbbb"];
         await _clock.UntilTimerAsync(Look);
         _clock.Advance(Look);
         await _clock.UntilTimerAsync(Look);
-        Assert.That(_asked, Is.Empty, "it may be joining");
+        Assert.That(_requests, Is.Empty, "it may be joining");
 
         _clock.Advance(Look);
         await _clock.UntilTimerAsync(Look);
-        Assert.That(_asked, Is.EqualTo(new[] { "detach aaaaaaaaaaaa11" }));
+        Assert.That(_requests, Is.EqualTo(new[] { "detach aaaaaaaaaaaa11" }));
     }
 
     [Test]
@@ -181,17 +181,17 @@ public sealed class GuestTests : IAsyncDisposable
         var engine = new FakeAttachments();
         _loops.Add(new GuestNames(_context, _desk, _known).RunAsync(engine, _stop.Token));
         await _clock.UntilTimerAsync(GuestNames.RetryStep);
-        Assert.That(_asked, Is.EqualTo(new[] { "detach old" }));
+        Assert.That(_requests, Is.EqualTo(new[] { "detach old" }));
 
         engine.Names["new"] = ["solo", "alias"];
         _clock.Advance(GuestNames.RetryStep);
-        await Eventually.True("the names", () => _asked.Contains("attach new to shop solo,alias"));
+        await Eventually.True("the names", () => _requests.Contains("attach new to shop solo,alias"));
     }
 
     [Test]
     public async Task An_interface_that_the_engine_has_lost_is_removed_and_one_that_it_is_creating_stays()
     {
-        Know();
+        SetNetworks();
         _network.Endpoints = ["lost", "used", "late"];
         var engine = new FakeAttachments { Names = { ["used01"] = [] } };
         var repair = new AttachmentRepair(_context, _known);
@@ -223,7 +223,7 @@ public sealed class GuestTests : IAsyncDisposable
         public Task<bool> RestartFailedAsync(CancellationToken ct) => Task.FromResult(true);
     }
 
-    private void Know(params string[] guests) => _known.Take(new NetworkSet
+    private void SetNetworks(params string[] guests) => _known.Take(new NetworkSet
     {
         Complete = true,
         Self = 3,
@@ -237,17 +237,17 @@ public sealed class GuestTests : IAsyncDisposable
         await context.Request.Body.CopyToAsync(body);
         if (context.Request.Path == ClusterPaths.Detach)
         {
-            _asked.Enqueue($"detach {RecordSerializer.Deserialize<DetachRequest>(body.ToArray()).Endpoint}");
+            _requests.Enqueue($"detach {RecordSerializer.Deserialize<DetachRequest>(body.ToArray()).Endpoint}");
             return;
         }
         var request = RecordSerializer.Deserialize<AttachRequest>(body.ToArray());
-        _asked.Enqueue($"attach {request.Endpoint} to {request.Network} {string.Join(',', request.Names)}".Trim());
+        _requests.Enqueue($"attach {request.Endpoint} to {request.Network} {string.Join(',', request.Names)}".Trim());
         await context.Response.Body.WriteAsync(RecordSerializer.Serialize(
             new AssignedNetwork { Network = Network(request.Network.Value), Address = "10.0.1.9" }));
     }
 
-    /// <returns>the line that comes back; empty when none does</returns>
-    private async Task<string> AskAsync(string question)
+    /// <returns>the response line; empty if there is none</returns>
+    private async Task<string> SendAsync(string message)
     {
         // The file exists before the socket listens. The flags 00010000 mark a listening socket.
         await Eventually.True("a listening socket", () => File.ReadLines("/proc/net/unix").Any(line =>
@@ -255,7 +255,7 @@ public sealed class GuestTests : IAsyncDisposable
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(SocketPath));
         await using var stream = new NetworkStream(socket);
-        await stream.WriteAsync(Encoding.UTF8.GetBytes(question + "\n"));
+        await stream.WriteAsync(Encoding.UTF8.GetBytes(message + "\n"));
         using var reader = new StreamReader(stream);
         return await reader.ReadLineAsync() ?? "";
     }

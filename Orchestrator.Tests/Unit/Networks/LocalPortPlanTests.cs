@@ -8,13 +8,13 @@ public sealed class LocalPortPlanTests
     private static readonly PortConfig Port = new() { Target = 80, Published = 9000, Mode = PublishMode.Host };
 
     [Test]
-    public void A_port_at_one_address_too_many_harms_no_other()
+    public void A_port_beyond_the_address_limit_affects_no_other_port()
     {
         var tasks = Enumerable.Range(1, 64).Select(number => Task(number, $"10.9.0.{number}")).ToImmutableArray();
         var full = LocalPortPlan.Empty.Next(tasks);
         Assert.That((full.Ports.Length, full.Unfit.Length), Is.EqualTo((64, 0)));
 
-        // It comes first, by number and by text, and gets nothing for it.
+        // The new address sorts first, by number and by text, and still does not displace an existing one.
         var more = full.Next([Task(0, "10.1.1.1"), .. tasks, Task(99, "")]);
 
         Assert.That(more.Unfit.Select(port => $"{port}"), Is.EqualTo(new[] { "tcp/10.1.1.1:9000" }));
@@ -24,7 +24,7 @@ public sealed class LocalPortPlanTests
     }
 
     [Test]
-    public void An_address_that_comes_or_goes_moves_no_other()
+    public void Adding_or_removing_an_address_keeps_the_other_entries()
     {
         var tasks = Enumerable.Range(1, 40).Select(number => Task(number, $"10.9.0.{number}")).ToImmutableArray();
         var before = LocalPortPlan.Empty.Next(tasks[20..]);

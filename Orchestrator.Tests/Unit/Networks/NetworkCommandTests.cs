@@ -90,13 +90,13 @@ public sealed class NetworkCommandTests
     [TestCase("", "y\n", 0, "Deleted Networks:\na\nb\n")]
     [TestCase("", "n\n", 1, "")]
     [TestCase("", "", 1, "")]
-    public async Task Pruning_asks_first(string flag, string typed, int exitCode, string told)
+    public async Task Pruning_asks_first(string flag, string typed, int exitCode, string output)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /networks/prune", """{"NetworksDeleted":["a","b"]}""");
         var outcome = await CliRun.RunAsync(
             environment => environment with { OpenInput = () => new MemoryStream(Encoding.UTF8.GetBytes(typed)) },
             ["-H", daemon.Address, "network", "prune", .. flag.Length > 0 ? [flag] : (string[])[]]);
-        Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((exitCode, told)));
+        Assert.That((outcome.ExitCode, outcome.Out), Is.EqualTo((exitCode, output)));
         Assert.That(daemon.Seen.Count, Is.EqualTo(exitCode == 0 ? 1 : 0));
     }
 
@@ -112,7 +112,7 @@ public sealed class NetworkCommandTests
     }
 
     [Test]
-    public async Task What_networks_were_given_at_the_clusters_init_is_shown()
+    public async Task Info_shows_the_address_pools_and_the_data_port()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /info", """
             {"Swarm":{"LocalNodeState":"active","ControlAvailable":true,"Cluster":{"DefaultAddrPool":["10.20.0.0/16"],"DataPathPort":5000} } }
@@ -121,7 +121,7 @@ public sealed class NetworkCommandTests
     }
 
     [Test]
-    public async Task The_words_of_docker_swarm_are_known()
+    public async Task Docker_swarm_subcommands_and_flags_are_accepted()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("POST /swarm/init", "\"n1\"")

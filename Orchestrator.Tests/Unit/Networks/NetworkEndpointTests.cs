@@ -68,7 +68,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task The_networks_of_each_node_are_there_for_services()
+    public async Task Predefined_networks_are_available_to_services()
     {
         foreach (var name in (string[])["host", "bridge", "none"])
         {
@@ -121,7 +121,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task A_network_shows_who_is_on_it()
+    public async Task A_network_shows_its_peers_and_containers()
     {
         var id = await CreateAsync("my_net");
         var service = await CreateServiceAsync("web", id);
@@ -155,7 +155,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task Whoever_wants_encryption_hears_who_cannot()
+    public async Task An_encrypted_network_warns_about_nodes_that_cannot_encrypt()
     {
         const string body = """{"Name":"safe","Options":{"encrypted":""}}""";
         await host.ApplyAsync(Change.Create(ApiHost.SampleNode("node2", "worker2") with
@@ -187,7 +187,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task A_network_goes_when_the_tasks_of_a_removed_service_have_stopped()
+    public async Task Network_removal_waits_for_the_tasks_of_a_removed_service()
     {
         var id = await CreateAsync("my_net");
         var task = await RunAsync(await CreateServiceAsync("web", id), id, "10.0.1.9", FakeNode.Id);
@@ -200,7 +200,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task Tasks_of_a_lost_node_keep_no_network()
+    public async Task Tasks_of_a_down_node_do_not_block_network_removal()
     {
         var id = await CreateAsync("my_net");
         await host.ApplyAsync(Change.Create(ApiHost.SampleNode("lostid", "lost") with { Status = new NodeStatus { State = NodeState.Down } }));
@@ -211,7 +211,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task The_ingress_network_goes_and_comes_while_nobody_publishes()
+    public async Task The_ingress_network_can_be_replaced_while_no_port_is_published()
     {
         const string another = """{"Name":"mesh","Driver":"overlay","Ingress":true}""";
         var answer = await host.PostAsync("/networks/create", another);
@@ -245,7 +245,7 @@ public sealed class NetworkEndpointTests
     [TestCase("1", true)]
     [TestCase("2020-01-01T00:00:00Z", true)]
     [TestCase("2100-01-01", false)]
-    public async Task Prune_leaves_what_is_younger(string until, bool stays)
+    public async Task Prune_keeps_networks_newer_than_until(string until, bool stays)
     {
         await CreateAsync("idle");
         var network = host.State.NetworkNamed("idle")!;
@@ -255,7 +255,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task A_prune_with_an_odd_age_is_refused() => Assert.That(
+    public async Task A_prune_with_an_invalid_until_filter_is_rejected() => Assert.That(
         (await PruneAsync("""{"until":{"yesterday":true}}""")).Message, Does.StartWith("Invalid filter 'until=yesterday': expected a duration such as 24h"));
 
     [TestCase("""{"Name":"a b"}""", 400, "name must be valid as a DNS name component")]
@@ -278,7 +278,7 @@ public sealed class NetworkEndpointTests
     [TestCase("""{"Name":"a","Ingress":true,"Attachable":true}""", 400, "Ingress: an ingress network cannot be attachable")]
     [TestCase("""{"Name":"a","Labels":{"":"x"}}""", 400, "Labels: a label has no name")]
     [TestCase("""{"Name":"a","Options":{"":"x"}}""", 400, "Options: a label has no name")]
-    public async Task A_network_that_cannot_be_is_refused(string body, int status, string message)
+    public async Task An_invalid_network_spec_is_rejected(string body, int status, string message)
     {
         var answer = await host.PostAsync("/networks/create", body);
         Assert.That(answer.Status, Is.EqualTo(status), answer.Body);
@@ -287,7 +287,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task A_network_of_one_engine_is_made_shown_and_removed_there_and_services_cannot_be_on_it()
+    public async Task A_node_local_network_is_managed_in_the_engine_and_unavailable_to_services()
     {
         var engine = new FakeEngine();
         host.Node.Networks = engine;
@@ -340,7 +340,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task A_network_of_the_engines_is_made_for_services()
+    public async Task A_swarm_scoped_macvlan_network_can_be_created()
     {
         await CreateAsync("lan", """, "Scope":"swarm","ConfigFrom":{"Network":"lan-config"} """, "macvlan");
         var shown = (await host.GetAsync("/networks/lan")).Json;
@@ -349,18 +349,18 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task An_option_without_effect_is_told() => Assert.That(
+    public async Task An_option_without_effect_causes_a_warning() => Assert.That(
         (string)(await host.PostAsync("/networks/create", """{"Name":"a","Options":{"com.docker.network.driver.mtu":"1400"}}""")).Json["Warning"]!,
         Does.StartWith("option com.docker.network.driver.mtu is stored but has no effect"));
 
     [TestCase("vip", false)]
     [TestCase("dnsrr", true)]
-    public async Task Balancing_that_is_left_to_the_clients_is_told(string mode, bool isTold)
+    public async Task A_balance_option_in_dnsrr_mode_causes_a_warning(string mode, bool warns)
     {
         var answer = await host.PostAsync("/services/create", $$"""
             {"Name":"web","Labels":{"swarmnet.balance":"source"},"TaskTemplate":{"ContainerSpec":{"Image":"a"} },"EndpointSpec":{"Mode":"{{mode}}"} }
             """);
-        Assert.That((string?)answer.Json["Warnings"]?[0], isTold ? Does.StartWith("swarmnet.balance=source has no effect") : Is.Null);
+        Assert.That((string?)answer.Json["Warnings"]?[0], warns ? Does.StartWith("swarmnet.balance=source has no effect") : Is.Null);
     }
 
     [TestCase("", true)]
@@ -416,7 +416,7 @@ public sealed class NetworkEndpointTests
     }
 
     [Test]
-    public async Task Another_writer_that_was_faster_is_no_error()
+    public async Task A_create_is_retried_after_a_concurrent_write()
     {
         host.Proposer.Meanwhile = () => Transaction.Of(Change.Update(host.State.Cluster! with { LastNetwork = 7 }));
         await CreateAsync("my_net");
@@ -440,7 +440,7 @@ public sealed class NetworkEndpointTests
         return host.State.ServiceNamed(name)!;
     }
 
-    /// <summary>As the scheduler and the node's agent would write it.</summary>
+    /// <summary>Adds a running task as the scheduler and the node's agent would.</summary>
     private async Task<ServiceTask> RunAsync(Service service, string network, string address, NodeId node)
     {
         var task = await host.AddTaskAsync(service, 1, TaskState.Running, node.Value);

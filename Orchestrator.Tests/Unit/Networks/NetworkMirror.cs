@@ -2,7 +2,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
-/// <summary>What a node knows that takes every set as its manager sends it.</summary>
+/// <summary>The network state of a node that applies every set that its manager sends.</summary>
 internal sealed class NetworkMirror
 {
     private readonly SortedDictionary<string, byte[]> rows = new(StringComparer.Ordinal);
@@ -11,7 +11,7 @@ internal sealed class NetworkMirror
 
     public int Sets { get; private set; }
 
-    /// <summary>Each row as a text, in one order: equal when the same is known.</summary>
+    /// <summary>The rows as sorted strings, for comparing two mirrors.</summary>
     public IEnumerable<string> Rows => rows.Select(row => $"{row.Key} {Convert.ToHexString(row.Value)}");
 
     public static NetworkMirror Of(NetworkSet set)

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
-/// <summary>What sessions say of networks, and to whom.</summary>
+/// <summary>Which network updates a manager sends to which agents.</summary>
 [CancelAfter(60_000)]
 public sealed class NetworkSessionTests
 {
@@ -33,7 +33,7 @@ public sealed class NetworkSessionTests
     }
 
     [Test]
-    public async Task Below_the_level_of_networks_nothing_of_them_is_stored_or_said(CancellationToken ct)
+    public async Task Below_the_networks_level_no_network_state_is_stored_or_sent(CancellationToken ct)
     {
         await using var agent = await ConnectAsync(node, ct);
         await agent.ReceiveAsync<AssignmentSet>(ct);
@@ -52,13 +52,13 @@ public sealed class NetworkSessionTests
         var state = await manager.UntilAsync(now => now.Nodes.Values.All(row => row.Number > 0), ct);
         Assert.That(state.Nodes.Values.Select(row => row.Number), Is.EquivalentTo(new[] { 1, 2 }));
         Assert.That(state.Nodes.Values.Select(row => row.Description.Networking), Is.All.Not.Null);
-        var told = await first.ReceiveAsync<NetworkSet>(ct);
-        Assert.That((told.Complete, told.ResultsIn), Is.EqualTo((true, 1UL)));
-        Assert.That(told.Self, Is.EqualTo(state.Node(node.NodeId)!.Number));
+        var update = await first.ReceiveAsync<NetworkSet>(ct);
+        Assert.That((update.Complete, update.ResultsIn), Is.EqualTo((true, 1UL)));
+        Assert.That(update.Self, Is.EqualTo(state.Node(node.NodeId)!.Number));
     }
 
     [Test]
-    public async Task An_agent_without_networks_never_hears_of_them(CancellationToken ct)
+    public async Task An_agent_without_network_support_gets_no_network_updates(CancellationToken ct)
     {
         AddNetwork();
         await using var old = await ScriptedAgent.ConnectAsync(manager, node, ct);
@@ -77,16 +77,16 @@ public sealed class NetworkSessionTests
         await using var agent = await ConnectAsync(node, ct);
         await BothAsync(agent, ct);
         AddTask(node, "10.0.1.5", TaskState.Assigned);
-        var told = await agent.ReceiveAsync<NetworkSet>(ct);
-        Assert.That((told.Complete, told.AppliesTo, told.ResultsIn), Is.EqualTo((false, 1UL, 2UL)));
-        Assert.That(told.Networks.Single().Id, Is.EqualTo(Net));
-        Assert.That(told.Tasks.Single().Serves, Is.False);
+        var update = await agent.ReceiveAsync<NetworkSet>(ct);
+        Assert.That((update.Complete, update.AppliesTo, update.ResultsIn), Is.EqualTo((false, 1UL, 2UL)));
+        Assert.That(update.Networks.Single().Id, Is.EqualTo(Net));
+        Assert.That(update.Tasks.Single().Serves, Is.False);
         var assigned = (await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single();
         Assert.That(assigned.Networks.Single().Address, Is.EqualTo("10.0.1.5"));
     }
 
     [Test]
-    public async Task A_task_is_told_to_stop_when_every_node_has_taken_it_out(CancellationToken ct)
+    public async Task A_task_is_stopped_only_after_every_node_has_stopped_routing_to_it(CancellationToken ct)
     {
         AddNetwork();
         await using var agent = await ConnectAsync(node, ct);
@@ -108,7 +108,7 @@ public sealed class NetworkSessionTests
     }
 
     [Test]
-    public async Task A_node_that_was_down_hears_of_its_own_tasks_first_and_stops_none_before(CancellationToken ct)
+    public async Task A_returning_node_stops_no_task_before_it_has_applied_its_routes(CancellationToken ct)
     {
         AddNetwork();
         manager.Update(manager.State.Node(node.NodeId)! with
@@ -118,10 +118,10 @@ public sealed class NetworkSessionTests
         var task = AddTask(node, "10.0.1.5", TaskState.Running);
         manager.Update(task with { Desired = TaskState.Shutdown });
         await using var agent = await ConnectAsync(node, ct);
-        var told = await agent.ReceiveAsync<NetworkSet>(ct);
-        Assert.That(told.Tasks.Single().Id, Is.EqualTo(task.Id));
+        var update = await agent.ReceiveAsync<NetworkSet>(ct);
+        Assert.That(update.Tasks.Single().Id, Is.EqualTo(task.Id));
         Assert.That((await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single().Desired, Is.EqualTo(TaskState.Running));
-        await agent.SayAsync(new NetworkReceipt { Number = told.ResultsIn }, ct);
+        await agent.SayAsync(new NetworkReceipt { Number = update.ResultsIn }, ct);
         Assert.That((await agent.ReceiveAsync<AssignmentSet>(ct)).Put.Single().Desired, Is.EqualTo(TaskState.Shutdown));
     }
 
@@ -155,8 +155,8 @@ public sealed class NetworkSessionTests
             var message = await agent.ReceiveAnyAsync(ct);
             Assert.That(message is AssignmentSet set && set.Put.Any(put => put.Desired > TaskState.Complete), Is.False,
                 "no stop before every node has taken the task out");
-            if (message is NetworkSet told && told.Tasks.Any(row => row.Id == task && row.Serves == serves))
-                return told.ResultsIn;
+            if (message is NetworkSet update && update.Tasks.Any(row => row.Id == task && row.Serves == serves))
+                return update.ResultsIn;
         }
     }
 

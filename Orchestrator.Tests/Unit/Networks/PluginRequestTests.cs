@@ -10,7 +10,7 @@ public sealed class PluginRequestTests
     [TestCase("POST /a HTTP/1.1\r\n\r\n", "")]
     [TestCase("POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nbo\r\n2;x=y\r\ndy\r\n0\r\n\r\n", "body")]
     [TestCase("POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nTrailer: x\r\n\r\n", "")]
-    public void A_request_is_read_whole_and_not_before_it_is_there(string text, string body)
+    public void A_request_is_parsed_only_when_complete(string text, string body)
     {
         var bytes = Encoding.ASCII.GetBytes(text);
         for (var length = 0; length < bytes.Length; length++)
@@ -29,7 +29,7 @@ public sealed class PluginRequestTests
     [TestCase("POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n")]
     [TestCase("POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n7fffffff\r\n")]
     [TestCase("POST /a HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nabc\r\n")]
-    public void What_is_no_request_is_refused(string text) =>
+    public void A_malformed_plugin_request_is_rejected(string text) =>
         Assert.Throws<FormatException>(() => PluginRequest.Parse(Encoding.ASCII.GetBytes(text)));
 
     [Test]

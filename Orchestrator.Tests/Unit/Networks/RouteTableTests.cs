@@ -5,7 +5,7 @@ using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
-/// <summary>What nodes are told of the networks, as a function of the state.</summary>
+/// <summary>The network configuration sent to each node, as a function of the state.</summary>
 public sealed class RouteTableTests
 {
     private ControlPlane plane = null!;
@@ -24,7 +24,7 @@ public sealed class RouteTableTests
     }
 
     [Test]
-    public void Every_node_is_told_the_others_with_the_address_that_takes_their_traffic()
+    public void Every_node_receives_the_data_path_addresses_of_its_peers()
     {
         plane.ChangeNode("two", node => node with
         {
@@ -37,12 +37,12 @@ public sealed class RouteTableTests
     }
 
     [Test]
-    public void A_network_with_its_services_and_tasks_is_told_where_a_task_is_on_it()
+    public void A_network_is_sent_only_to_nodes_that_have_a_task_on_it()
     {
-        var told = Complete("one");
-        Assert.That(told.Networks.Select(network => network.Name), Is.EqualTo(new[] { "my_net" }));
-        Assert.That(told.Services.Single().Endpoints.Single().Address, Is.EqualTo(plane.State.Service(web)!.VirtualAddresses[0].Address));
-        var task = told.Tasks.Single();
+        var sent = Complete("one");
+        Assert.That(sent.Networks.Select(network => network.Name), Is.EqualTo(new[] { "my_net" }));
+        Assert.That(sent.Services.Single().Endpoints.Single().Address, Is.EqualTo(plane.State.Service(web)!.VirtualAddresses[0].Address));
+        var task = sent.Tasks.Single();
         Assert.That((task.Name, task.Node, task.Serves), Is.EqualTo(("web.1", 1, true)));
 
         var elsewhere = Complete("two");
@@ -52,19 +52,19 @@ public sealed class RouteTableTests
     }
 
     [Test]
-    public void A_service_that_publishes_ports_is_told_everywhere()
+    public void A_service_that_publishes_ports_is_sent_to_all_nodes()
     {
         var shop = plane.AddNetworkedService("shop", publishes: true);
         plane.AddNetworkedTask(shop, "t2", "one");
-        var told = Complete("three");
-        Assert.That(told.Services.Single().Ports.Single().Published, Is.EqualTo(plane.State.Service(shop)!.IngressPorts[0].Published));
-        Assert.That(told.Tasks.Single().Id.Value, Is.EqualTo("t2"));
-        Assert.That(told.Networks, Is.Empty, "it carries none itself");
+        var sent = Complete("three");
+        Assert.That(sent.Services.Single().Ports.Single().Published, Is.EqualTo(plane.State.Service(shop)!.IngressPorts[0].Published));
+        Assert.That(sent.Tasks.Single().Id.Value, Is.EqualTo("t2"));
+        Assert.That(sent.Networks, Is.Empty, "it carries none itself");
         Assert.That(Complete("one").Networks.Select(network => network.Name), Is.EqualTo(new[] { "my_net", "ingress" }));
     }
 
     [Test]
-    public void Attachable_networks_and_the_containers_on_them_are_told_everywhere()
+    public void Attachable_networks_and_their_containers_are_sent_to_all_nodes()
     {
         var open = plane.AddNetwork("open", spec => spec with { Attachable = true }).Id;
         plane.Apply(Change.Create(new AttachedContainer
@@ -72,16 +72,16 @@ public sealed class RouteTableTests
             Endpoint = "e1", NodeId = new NodeId("two"),
             Address = new NetworkAddress { Network = open, Address = "10.0.3.9" },
         }));
-        var told = Complete("three");
-        Assert.That(told.Networks.Single().Name, Is.EqualTo("open"));
-        Assert.That((told.Tasks.Single().Node, told.Tasks.Single().Serves), Is.EqualTo((2, true)));
+        var sent = Complete("three");
+        Assert.That(sent.Networks.Single().Name, Is.EqualTo("open"));
+        Assert.That((sent.Tasks.Single().Node, sent.Tasks.Single().Serves), Is.EqualTo((2, true)));
     }
 
     [TestCase(TaskState.Starting, TaskState.Running, false)]
     [TestCase(TaskState.Running, TaskState.Running, true)]
     [TestCase(TaskState.Running, TaskState.Shutdown, false)]
     [TestCase(TaskState.Running, TaskState.Remove, false)]
-    public void A_task_serves_while_it_runs_and_is_to_stay(TaskState state, TaskState desired, bool serves)
+    public void A_task_serves_while_actual_and_desired_state_are_running(TaskState state, TaskState desired, bool serves)
     {
         plane.AddNetworkedTask(web, "t2", "two", state);
         plane.ChangeTask("t2", task => task with { Desired = desired });
@@ -95,19 +95,19 @@ public sealed class RouteTableTests
         plane.ChangeTask("t1", task => task with { Status = task.Status with { Error = "not ready" } });
         var before = RouteTable.Of(plane.State);
         plane.ChangeTask("t1", task => task with { Status = task.Status with { IsRestarting = true } });
-        var told = new SessionNetworks().Next(before.After(plane.State), plane.State.Node(new("one"))!)!;
-        Assert.That(told.Services.Single().Starting?.Value, Is.EqualTo("t1"));
+        var sent = new SessionNetworks().Next(before.After(plane.State), plane.State.Node(new("one"))!)!;
+        Assert.That(sent.Services.Single().Starting?.Value, Is.EqualTo("t1"));
     }
 
     [Test]
-    public void A_task_that_its_node_is_about_to_stop_serves_nobody()
+    public void A_task_that_its_node_is_about_to_stop_gets_no_traffic()
     {
         plane.ChangeTask("t1", task => task with { Status = task.Status with { Error = "unhealthy container" } });
         Assert.That(Complete("one").Tasks.Single().Serves, Is.False);
     }
 
     [Test]
-    public void A_task_of_before_is_told_with_its_own_targets_of_published_ports()
+    public void A_task_of_an_older_revision_is_sent_with_its_own_target_ports()
     {
         var shop = plane.AddNetworkedService("shop", publishes: true);
         Publish(new PortConfig { Published = 80, Target = 8080 }, new PortConfig { Published = 81, Target = 9090 });
@@ -118,9 +118,9 @@ public sealed class RouteTableTests
             new PortConfig { Published = 83, Target = 7070 });
         plane.AddNetworkedTask(shop, "t3", "one");
 
-        var told = new SessionNetworks().Next(before.After(plane.State), plane.State.Node(new("three"))!)!.Tasks;
+        var sent = new SessionNetworks().Next(before.After(plane.State), plane.State.Node(new("three"))!)!.Tasks;
         Assert.That(
-            told.Select(task => string.Join(' ', task.Ports.Select(port => $"{port.Published}:{port.Target}"))),
+            sent.Select(task => string.Join(' ', task.Ports.Select(port => $"{port.Published}:{port.Target}"))),
             Is.EqualTo(new[] { "80:8080 83:0", "" }));
 
         void Publish(params PortConfig[] ports) => plane.UpdateService(
@@ -170,13 +170,13 @@ public sealed class RouteTableTests
         var shop = plane.AddNetworkedService("shop", publishes: true);
         plane.AddNetworkedTask(shop, "t2", "one");
         plane.Apply(Change.Delete(plane.State.Service(shop)!));
-        var told = Complete("three");
-        Assert.That(told.Services, Is.Empty);
-        Assert.That(told.Tasks.Single().Id.Value, Is.EqualTo("t2"));
+        var sent = Complete("three");
+        Assert.That(sent.Services, Is.Empty);
+        Assert.That(sent.Tasks.Single().Id.Value, Is.EqualTo("t2"));
     }
 
     [Test]
-    public void A_report_that_says_nothing_to_others_makes_no_other_table()
+    public void A_change_that_affects_no_route_keeps_the_table_version()
     {
         var before = RouteTable.Of(plane.State);
         plane.ChangeTask("t1", task => task with { Status = task.Status with { Message = "well" } });
@@ -185,7 +185,7 @@ public sealed class RouteTableTests
     }
 
     [Test]
-    public void Only_nodes_that_are_told_of_a_service_are_concerned_by_it()
+    public void A_service_change_affects_only_nodes_that_receive_the_service()
     {
         var before = RouteTable.Of(plane.State);
         plane.AddNetworkedTask(web, "t2", "two");
@@ -197,7 +197,7 @@ public sealed class RouteTableTests
         Assert.That(Concerned(next, published), Is.EqualTo(new[] { "one", "three", "two" }));
     }
 
-    /// <summary>Any life of a cluster: what was told in differences is what a fresh session is told at once.</summary>
+    /// <summary>For any sequence of changes, the deltas add up to the complete set that a new session gets.</summary>
     [Test]
     public void All_differences_together_give_the_complete_set([Range(1, 40)] int seed)
     {
@@ -280,7 +280,7 @@ public sealed class RouteTableTests
 
     private string[] Concerned(RouteTable before, RouteTable after)
     {
-        var news = new RouteImpact(before.Routes, after);
-        return [.. plane.State.Nodes.Values.Select(node => node.Id).Where(news.Concerns).Select(id => id.Value)];
+        var impact = new RouteImpact(before.Routes, after);
+        return [.. plane.State.Nodes.Values.Select(node => node.Id).Where(impact.Concerns).Select(id => id.Value)];
     }
 }

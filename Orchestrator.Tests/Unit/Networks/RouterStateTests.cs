@@ -3,13 +3,13 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
-/// <summary>Rules for a cluster as it is told, without a kernel.</summary>
+/// <summary>The nftables rules computed from a network view, without a kernel.</summary>
 public sealed class RouterStateTests
 {
     private static readonly PortConfig Web = new() { Published = 80, Target = 8081 };
 
     [Test]
-    public void While_a_service_changes_a_published_port_leads_to_each_task_as_it_was_made()
+    public void During_an_update_a_published_port_uses_each_tasks_own_target_port()
     {
         var rules = RulesOf(
             TaskOf("old", "before", "10.0.1.5", Web with { Target = 8080 }),
@@ -27,16 +27,16 @@ public sealed class RouterStateTests
     }
 
     [Test]
-    public void An_address_that_a_task_had_here_leads_to_others_of_its_service_until_it_is_given_anew()
+    public void A_former_local_task_address_routes_to_other_replicas_until_it_is_reused()
     {
         RoutedTask[] staying = [Here("web", "10.0.2.5"), Here("shop", "10.0.2.6")];
-        var view = Told(NetworkView.Empty, [.. staying, Here("web", "10.0.2.9")]);
+        var view = ViewOf(NetworkView.Empty, [.. staying, Here("web", "10.0.2.9")]);
         Assert.That(FormerOf(view), Is.Empty);
-        view = Told(view, staying);
+        view = ViewOf(view, staying);
         Assert.That(FormerOf(view), Is.EqualTo(new[] { "10.0.2.9: dnat ip to 10.0.2.5" }));
-        view = Told(view, [.. staying, Here("shop", "10.0.2.9")]);
+        view = ViewOf(view, [.. staying, Here("shop", "10.0.2.9")]);
         Assert.That(FormerOf(view), Is.Empty);
-        view = Told(view, staying);
+        view = ViewOf(view, staying);
         Assert.That(FormerOf(view), Is.EqualTo(new[] { "10.0.2.9: dnat ip to 10.0.2.6" }));
 
         static RoutedTask Here(string service, string address) =>
@@ -68,9 +68,9 @@ public sealed class RouterStateTests
     }
 
     private static string RulesOf(params RoutedTask[] tasks) =>
-        RouterState.Of(Told(NetworkView.Empty, tasks), [], [], hasIpv6: true).Chains["pub_tcp_80"];
+        RouterState.Of(ViewOf(NetworkView.Empty, tasks), [], [], hasIpv6: true).Chains["pub_tcp_80"];
 
-    private static NetworkView Told(NetworkView before, params RoutedTask[] tasks) => before.With(new NetworkSet
+    private static NetworkView ViewOf(NetworkView before, params RoutedTask[] tasks) => before.With(new NetworkSet
     {
         Complete = true, Self = 1, ResultsIn = 1, Tasks = [.. tasks],
         Services = [ServiceOf("web", Web), ServiceOf("shop", Web with { Published = 81 })],

@@ -32,7 +32,7 @@ public sealed class ServiceClaimsTests
     }
 
     [Test]
-    public void Others_have_none()
+    public void Plain_dnsrr_and_host_port_services_have_no_virtual_address()
     {
         var network = plane.AddNetwork("one");
         Assert.That(Added("plain", spec => spec).VirtualAddresses, Is.Empty);
@@ -44,7 +44,7 @@ public sealed class ServiceClaimsTests
     }
 
     [Test]
-    public void What_a_service_has_stays_over_updates()
+    public void Virtual_addresses_and_ports_survive_updates()
     {
         var (one, two) = (plane.AddNetwork("one"), plane.AddNetwork("two"));
         var before = Added("web", spec => On(spec, one) with { Endpoint = Published(0) });
@@ -55,7 +55,7 @@ public sealed class ServiceClaimsTests
     }
 
     [Test]
-    public void Chosen_ports_are_apart_and_away_from_those_of_hosts()
+    public void An_assigned_ingress_port_avoids_host_published_ports()
     {
         var web = Added("web", spec => spec with { Endpoint = Published(0) });
         var first = web.IngressPorts[0].Published;
@@ -69,7 +69,7 @@ public sealed class ServiceClaimsTests
     [TestCase(PublishMode.Ingress, PublishMode.Host, ExpectedResult = "port '8080' is already in use by service 'web' (id-web) as an ingress port")]
     [TestCase(PublishMode.Host, PublishMode.Ingress, ExpectedResult = "port '8080' is already in use by service 'web' (id-web) as a host-published port")]
     [TestCase(PublishMode.Host, PublishMode.Host, ExpectedResult = null)]
-    public string? Conflicts_are_told_with_the_other_service(PublishMode first, PublishMode second)
+    public string? A_port_conflict_names_the_other_service(PublishMode first, PublishMode second)
     {
         Added("web", spec => spec with { Endpoint = Published(8080, first) });
         return ProblemOf(spec => spec with { Endpoint = Published(8080, second) });
@@ -101,7 +101,7 @@ public sealed class ServiceClaimsTests
     }
 
     [Test]
-    public void Networks_that_cannot_be_had_are_told()
+    public void Missing_and_disallowed_networks_are_reported()
     {
         Assert.That(ProblemOf(spec => spec with { Template = spec.Template with { Networks = [new() { Network = "gone" }] } }),
             Is.EqualTo("network gone not found"));
@@ -113,7 +113,7 @@ public sealed class ServiceClaimsTests
     }
 
     [Test]
-    public void A_network_that_is_full_is_told()
+    public void A_full_network_is_reported()
     {
         var small = plane.AddNetwork("small", spec => spec with { Pools = [new AddressPool { Subnet = "10.7.0.0/29" }] });
         for (var at = 0; at < 5; at++)

@@ -23,7 +23,7 @@ public sealed class SubnetTests
     }
 
     [Test]
-    public void A_subnet_that_is_free_again_is_given_again_and_a_number_never()
+    public void A_freed_subnet_is_reused_but_a_network_number_is_not()
     {
         plane.Apply(Change.Delete(plane.AddNetwork("one")));
         var two = plane.AddNetwork("two");
@@ -31,7 +31,7 @@ public sealed class SubnetTests
     }
 
     [Test]
-    public void Addresses_that_are_others_already_are_given_to_nobody()
+    public void Auxiliary_addresses_are_never_allocated()
     {
         var reserved = StringMap.Empty.Add("nas", "10.1.0.2").Add("printer", "10.1.0.4");
         var network = plane.AddNetwork("one", spec => spec with { Pools = [new AddressPool { Subnet = "10.1.0.0/29", Reserved = reserved }] });
@@ -48,16 +48,16 @@ public sealed class SubnetTests
     [TestCase("x", "invalid auxiliary address nas=x: invalid address")]
     [TestCase("10.2.0.1", "invalid auxiliary address nas=10.2.0.1: parent subnet 10.1.0.0/24 doesn't contain this address")]
     [TestCase("10.1.0.1", "invalid auxiliary address nas=10.1.0.1: the gateway uses it; set another with --gateway")]
-    public void An_auxiliary_address_that_cannot_be_is_refused(string address, string told)
+    public void An_invalid_auxiliary_address_is_rejected(string address, string expected)
     {
         var pool = new AddressPool { Subnet = "10.1.0.0/24", Reserved = StringMap.Empty.Add("nas", address) };
         var wanted = new SwarmNetwork { Id = new NetworkId("n"), Spec = new NetworkSpec { Name = "n", Pools = [pool] } };
         Assert.That(Subnets.TryAllocate(plane.State, wanted, out _, out var problem), Is.False);
-        Assert.That(problem, Is.EqualTo(told));
+        Assert.That(problem, Is.EqualTo(expected));
     }
 
     [Test]
-    public void What_was_asked_for_is_given()
+    public void Requested_subnets_and_gateways_are_used()
     {
         var network = plane.AddNetwork("one", spec => spec with
         {
@@ -74,7 +74,7 @@ public sealed class SubnetTests
     }
 
     [Test]
-    public void Ipv6_subnets_are_local_to_the_cluster_and_apart()
+    public void Ipv6_subnets_are_unique_local_and_distinct()
     {
         var one = plane.AddNetwork("one", spec => spec with { Ipv6 = true });
         var two = plane.AddNetwork("two", spec => spec with { Ipv6 = true });
@@ -104,7 +104,7 @@ public sealed class SubnetTests
         ProblemOf(new AddressPool { Subnet = subnet, Range = range, Gateway = gateway });
 
     [Test]
-    public void Addresses_of_others_are_checked_too()
+    public void Auxiliary_addresses_are_validated()
     {
         AddressPool With(string address) =>
             new() { Subnet = "10.1.0.0/29", Reserved = StringMap.Empty.Add("printer", address) };
@@ -148,7 +148,7 @@ public sealed class SubnetTests
     }
 
     [Test]
-    public void Networks_of_the_engines_get_a_number_only()
+    public void A_macvlan_network_gets_a_number_but_no_subnet()
     {
         var network = plane.AddNetwork("one", spec => spec with { Driver = "macvlan", ConfigFrom = "own" });
         Assert.That((network.Number, network.Subnet, network.Gateway), Is.EqualTo((2, "", "")));

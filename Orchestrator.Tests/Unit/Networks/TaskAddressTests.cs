@@ -12,7 +12,7 @@ public sealed class TaskAddressTests
     public void Found() => plane.AddCluster();
 
     [Test]
-    public void Addresses_of_a_run_follow_each_other_and_go_round()
+    public void Addresses_are_allocated_in_sequence_and_wrap_around()
     {
         var network = Small("10.7.0.0/29");
         var addresses = new TaskAddresses(plane.State);
@@ -25,7 +25,7 @@ public sealed class TaskAddressTests
     }
 
     [Test]
-    public void Only_what_may_be_given_is_given()
+    public void Only_unreserved_addresses_in_the_range_are_allocated()
     {
         var network = plane.AddNetwork("one", spec => spec with
         {
@@ -42,7 +42,7 @@ public sealed class TaskAddressTests
     }
 
     [Test]
-    public void What_is_taken_is_skipped_in_both_families()
+    public void Used_addresses_are_skipped_in_both_families()
     {
         var network = plane.AddNetwork("one", spec => spec with
         {
@@ -57,7 +57,7 @@ public sealed class TaskAddressTests
     }
 
     [Test]
-    public void Who_has_no_memory_goes_on_behind_the_newest_that_is_known()
+    public void A_new_allocator_continues_after_the_newest_known_address()
     {
         plane.AddNode("a", ControlPlane.WithNetworks);
         var network = Small("10.7.0.0/24");
@@ -72,7 +72,7 @@ public sealed class TaskAddressTests
         Assert.That(Taken(new TaskAddresses(plane.State), network, 1), Is.EqualTo(new[] { 5 }));
     }
 
-    /// <summary>What is taken already costs only who comes by; a full network costs one round in a run.</summary>
+    /// <summary>A used address costs only when the scan passes it. A full network costs one scan per run.</summary>
     [Test]
     public void A_large_network_that_is_half_full_costs_no_more_than_an_empty_one()
     {

@@ -7,14 +7,14 @@ using Orchestrator.Tests.Unit.Tasks;
 
 namespace Orchestrator.Tests.Unit.Networks;
 
-/// <summary>A task with networks on its node.</summary>
+/// <summary>How an agent runs a task that has networks.</summary>
 [CancelAfter(60_000)]
 internal sealed class TaskNetworkTests
 {
     private static readonly PortConfig Published = new() { Target = 80, Published = 8080, Mode = PublishMode.Host };
 
     [Test]
-    public async Task Its_networks_are_made_ready_before_its_container_and_released_after_it()
+    public async Task Networks_are_prepared_before_the_container_and_released_after_it()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked()));
@@ -30,7 +30,7 @@ internal sealed class TaskNetworkTests
     }
 
     [Test]
-    public async Task Ports_of_the_host_are_not_the_runtimes_and_its_status_tells_them()
+    public async Task Host_ports_bypass_the_runtime_and_appear_in_the_task_status()
     {
         await using var rig = await new WorkerRig().StartAsync();
         var chosen = Published with { Published = 0, Target = 81 };
@@ -43,24 +43,24 @@ internal sealed class TaskNetworkTests
         var prepared = rig.Runtime.Prepared[Assignments.Id(1)];
         Assert.That(prepared.HostPorts, Is.Empty);
         Assert.That(prepared.OwnPorts.Select(port => port.Target), Is.EqualTo(new[] { 80, 81, 90 }));
-        var told = rig.StatusOf(1)!.Ports;
-        Assert.That(told[0], Is.EqualTo(Published));
-        Assert.That(told[1].Published, Is.GreaterThan(0), "a number was chosen");
+        var reported = rig.StatusOf(1)!.Ports;
+        Assert.That(reported[0], Is.EqualTo(Published));
+        Assert.That(reported[1].Published, Is.GreaterThan(0), "a number was chosen");
     }
 
     [Test]
-    public async Task While_networks_cannot_be_had_the_task_waits_and_says_why()
+    public async Task While_networking_is_unavailable_the_task_waits_and_reports_why()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        var isThere = false;
-        rig.Network.BeforePrepare = (_, _) => Volatile.Read(ref isThere)
+        var isInstalled = false;
+        rig.Network.BeforePrepare = (_, _) => Volatile.Read(ref isInstalled)
             ? Task.CompletedTask
             : throw new NetworkException("nft is missing: install nftables");
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Networked()));
         await Eventually.True("the reason is told",
             () => rig.StatusOf(1)?.Error == "network: nft is missing: install nftables");
         Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Preparing));
-        Volatile.Write(ref isThere, true);
+        Volatile.Write(ref isInstalled, true);
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(250));
         rig.Clock.Advance(TimeSpan.FromMilliseconds(250));
         await rig.UntilAsync(1, TaskState.Running);
@@ -68,10 +68,10 @@ internal sealed class TaskNetworkTests
     }
 
     [Test]
-    public async Task It_runs_when_it_listens_at_its_ports()
+    public async Task A_task_is_running_once_it_listens_on_its_ports()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        // The container is this process, and its network that of this host.
+        // This process stands in for the container, so the container's network is the host's.
         rig.Runtime.OnStart = container => container with { Pid = Environment.ProcessId };
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         socket.Bind(new IPEndPoint(IPAddress.Any, 0));
@@ -87,7 +87,7 @@ internal sealed class TaskNetworkTests
     }
 
     [Test]
-    public async Task An_end_is_noticed_also_while_it_does_not_listen_yet()
+    public async Task An_exit_is_detected_while_waiting_for_the_task_to_listen()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.SendsEvents = false; // the exit is to be the only reason to inspect the container again
@@ -105,8 +105,8 @@ internal sealed class TaskNetworkTests
     [TestCase("0500000A:0050", "09", true)]
     [TestCase("0500000A:0050", "0B", true)]
     [TestCase("0500000A:0050", "05", false)] // the client has acknowledged everything
-    [TestCase("0500000A:0050", "06", false)] // over
-    [TestCase("0500000A:9C40", "01", false)] // to somebody else's port, from here
+    [TestCase("0500000A:0050", "06", false)] // TIME_WAIT
+    [TestCase("0500000A:9C40", "01", false)] // an outgoing connection
     public void A_task_is_in_use_while_there_are_connections_to_ports_that_it_listens_on(
         string local, string state, bool isInUse) => Assert.That(
             ListeningPorts.AreInUse(
@@ -121,10 +121,10 @@ internal sealed class TaskNetworkTests
     [TestCase("08", "00000012:00000000", 0, true)] // not sent
     [TestCase("04", "00000012:00000000", 0, true)] // not sent, and closed by the program
     [TestCase("04", "00000001:00000000", 0, false)] // only the FIN is unacknowledged
-    [TestCase("03", "00000000:00000000", 0, true)] // there is no room for it
-    [TestCase("06", "00000000:00000012", 0, false)] // over
-    [TestCase("01", "00000000:00000000", 1, true)] // not taken
-    public void A_connection_is_unserved_until_the_program_has_taken_it_and_read_what_came(
+    [TestCase("03", "00000000:00000000", 0, true)] // SYN_RECV: no room in the accept queue
+    [TestCase("06", "00000000:00000012", 0, false)] // TIME_WAIT
+    [TestCase("01", "00000000:00000000", 1, true)] // not accepted
+    public void A_connection_is_unserved_until_it_is_accepted_and_its_queues_are_empty(
         string state, string queues, int waiting, bool isUnserved) => Assert.That(
             ListeningPorts.AreInUse(
             [
@@ -136,10 +136,10 @@ internal sealed class TaskNetworkTests
     [TestCase("00000000:0050", "0A", true)]
     [TestCase("0500000A:0050", "0A", true)]
     [TestCase("00000000000000000000000000000000:0050", "0A", true)]
-    [TestCase("0100007F:0050", "0A", false)] // nobody else reaches 127.0.0.1
+    [TestCase("0100007F:0050", "0A", false)] // loopback is unreachable from outside
     [TestCase("00000000000000000000000001000000:0050", "0A", false)]
     [TestCase("0500000A:0050", "01", false)] // a connection
-    public void Sockets_that_take_connections_are_read_from_the_kernels_table(string local, string state, bool listens) =>
+    public void Listening_sockets_are_read_from_the_kernels_table(string local, string state, bool listens) =>
         Assert.That(
             ListeningPorts.In(
             [

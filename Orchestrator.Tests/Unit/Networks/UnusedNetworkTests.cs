@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Networks;
 public sealed class UnusedNetworkTests
 {
     [Test]
-    public async Task A_task_goes_from_a_host_where_no_network_was_ever_made()
+    public async Task Releasing_a_task_on_a_host_without_networks_creates_no_files()
     {
         var data = Directory.CreateTempSubdirectory("swarmnet-unused-");
         using var network = new NodeNetwork(

@@ -7,19 +7,19 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Nodes;
 
-/// <summary>Tasks are told to go only when that helps, and never again and again.</summary>
+/// <summary>Tasks are evicted only when that helps, and never repeatedly.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class EvictionTests
 {
     private readonly ControlPlane plane = new();
 
     [Test]
-    public void Units_that_are_left_one_after_the_other_are_kept_for_whom_they_are_left([Values(1, 5)] int secondsToStop)
+    public void Units_freed_one_by_one_stay_reserved_for_the_preempting_task([Values(1, 5)] int secondsToStop)
     {
         plane.AddNode("a", node => Having(node, Offers(64, Unit("u1"), Unit("u2"), Unit("u3"))));
-        var low = Add("low", 2, Asks(0, Gpus(1)));
+        var low = Add("low", 2, Needs(0, Gpus(1)));
         plane.Converge();
-        var high = Add("high", 1, Asks(0, Gpus(2)), priority: 10, preempt: true);
+        var high = Add("high", 1, Needs(0, Gpus(2)), priority: 10, preempt: true);
         var evicted = EvictedIn(low, rounds: 30, () =>
         {
             var stopping = plane.State.Tasks.Values.FirstOrDefault(task => task is { NodeId: not null, Desired: >= TaskState.Shutdown }
@@ -35,39 +35,39 @@ public sealed class EvictionTests
     }
 
     [Test]
-    public void What_a_task_wants_to_be_near_to_is_not_pushed_out_for_it()
+    public void A_task_does_not_preempt_its_affinity_target()
     {
         plane.AddNode("n1");
         plane.AddNode("n2");
-        Add("filler", 2, Asks(2), priority: 10, preempt: true);
+        Add("filler", 2, Needs(2), priority: 10, preempt: true);
         plane.Converge();
-        var cache = Add("cache", 1, Asks(2));
+        var cache = Add("cache", 1, Needs(2));
         plane.Converge();
-        var high = Add("high", 1, Asks(2), priority: 10, preempt: true, affinity: "service==cache");
+        var high = Add("high", 1, Needs(2), priority: 10, preempt: true, affinity: "service==cache");
         Assert.That(EvictedIn(cache, rounds: 10, () => plane.RunAgents()), Is.Zero);
         Assert.That(plane.Wanted(high).Single().NodeId, Is.Null);
     }
 
     [Test]
-    public void For_two_that_must_be_apart_nobody_is_pushed_out_twice_on_one_node()
+    public void Two_anti_affine_tasks_do_not_both_preempt_on_one_node()
     {
         plane.AddNode("n1");
-        Add("low", 4, Asks(1));
+        Add("low", 4, Needs(1));
         plane.Converge();
-        Add("high", 2, Asks(2), priority: 10, preempt: true, affinity: "service!=self");
+        Add("high", 2, Needs(2), priority: 10, preempt: true, affinity: "service!=self");
         Reconcile();
         Assert.That(new Scheduler().Decide(plane.State, plane.Now, 1).Preempted.Select(made => made.For.Slot), Is.EqualTo(new[] { 1 }));
     }
 
     [Test]
-    public void An_update_of_a_service_that_may_push_others_out_uses_its_own_room()
+    public void An_update_of_a_preempting_service_reuses_its_own_resources()
     {
         plane.AddNode("n1");
         plane.AddNode("n2");
-        var high = Add("high", 1, Asks(2), priority: 10, preempt: true,
+        var high = Add("high", 1, Needs(2), priority: 10, preempt: true,
             more: spec => spec with { Template = spec.Template with { Placement = new Placement { MaxReplicasPerNode = 1 } } });
         plane.Converge();
-        var low = Add("low", 3, Asks(2));
+        var low = Add("low", 3, Needs(2));
         plane.Converge();
         plane.UpdateService(high, spec => spec with
         {
@@ -78,13 +78,13 @@ public sealed class EvictionTests
     }
 
     [Test]
-    public void A_move_pushes_nobody_out()
+    public void Rebalancing_preempts_no_task()
     {
         plane.AddNode("n1");
-        var high = Add("high", 2, Asks(2), priority: 10, preempt: true);
+        var high = Add("high", 2, Needs(2), priority: 10, preempt: true);
         plane.Converge();
         plane.AddNode("n2");
-        var low = Add("low", 2, Asks(2));
+        var low = Add("low", 2, Needs(2));
         plane.Converge();
         var moved = plane.Running(high)[0];
         plane.Apply(Change.Update(moved with { Eviction = new Eviction { Reason = "rebalanced", At = plane.Now, Gentle = true } }));
@@ -92,13 +92,13 @@ public sealed class EvictionTests
     }
 
     [Test]
-    public void Who_hangs_while_stopping_is_not_waited_for_for_ever()
+    public void A_preempted_task_that_hangs_is_not_waited_for_forever()
     {
         plane.AddNode("n1");
         plane.AddNode("n2");
-        var low = Add("low", 2, Asks(4));
+        var low = Add("low", 2, Needs(4));
         plane.Converge();
-        var high = Add("high", 1, Asks(4), priority: 10, preempt: true);
+        var high = Add("high", 1, Needs(4), priority: 10, preempt: true);
         plane.Settle();
         var hanging = plane.State.TasksOf(low).Values.Single(task => task.Eviction is not null);
         plane.Advance(TimeSpan.FromMinutes(5));
@@ -109,7 +109,7 @@ public sealed class EvictionTests
     }
 
     [Test]
-    public void A_move_that_came_to_nothing_is_not_made_again_at_once([Values(0, 1, 5)] int history)
+    public void A_failed_rebalancing_move_is_not_retried_immediately([Values(0, 1, 5)] int history)
     {
         plane.Apply(Change.Create(new Cluster { Id = new ClusterId("c"), Spec = new ClusterSpec { TaskHistoryLimit = history } }));
         plane.AddNode("a");
@@ -143,24 +143,24 @@ public sealed class EvictionTests
     }
 
     [Test]
-    public void A_node_that_says_nothing_of_its_memory_keeps_its_tasks()
+    public void A_node_that_reports_no_memory_keeps_its_tasks()
     {
         plane.AddNode("a");
-        var web = Add("web", 2, Asks(1) with { MemoryBytes = ControlPlane.MiB });
+        var web = Add("web", 2, Needs(1) with { MemoryBytes = ControlPlane.MiB });
         plane.Converge();
         plane.ChangeNode("a", node => Having(node, node.Description.Resources with { MemoryBytes = 0 }));
         Assert.That(EvictedIn(web, rounds: 3, () => plane.RunAgents()), Is.Zero);
     }
 
-    /// <summary>The small one goes first by its age, but the large one that has to follow would have been enough.</summary>
+    /// <summary>The small task is first in line by age, but evicting only the large one is enough.</summary>
     [Test]
-    public void Of_a_node_that_shrinks_nobody_goes_who_need_not()
+    public void A_shrinking_node_evicts_only_the_necessary_tasks()
     {
         plane.AddNode("a", node => Having(node, Offers(5)));
-        var large = Add("large", 1, Asks(4));
+        var large = Add("large", 1, Needs(4));
         plane.Converge();
         plane.Advance(TimeSpan.FromHours(1));
-        var small = Add("small", 1, Asks(1));
+        var small = Add("small", 1, Needs(1));
         plane.Converge();
         plane.ChangeNode("a", node => Having(node, Offers(2)));
         plane.Converge();
@@ -169,7 +169,7 @@ public sealed class EvictionTests
     }
 
     [Test]
-    public void Absurd_numbers_of_a_node_stop_nobody()
+    public void Extreme_node_resources_do_not_break_scheduling()
     {
         plane.Apply(Change.Create(new Cluster { Id = new ClusterId("c"), Spec = new ClusterSpec { Overcommit = 0.1 } }));
         plane.AddNode("a", node => Having(node, new NodeResources
@@ -177,7 +177,7 @@ public sealed class EvictionTests
             NanoCpus = long.MaxValue, MemoryBytes = long.MaxValue,
             Generic = [Gpus(long.MaxValue), Gpus(long.MaxValue), new GenericResource { Kind = "ssd", Count = 1 }, Unit("u1")],
         }));
-        var low = Add("low", 1, Asks(1, Gpus(1)));
+        var low = Add("low", 1, Needs(1, Gpus(1)));
         plane.Converge();
         Assert.That(plane.Running(low), Has.Length.EqualTo(1));
     }
@@ -186,7 +186,7 @@ public sealed class EvictionTests
     public void A_port_that_something_else_holds_is_not_tried_for_ever()
     {
         plane.AddNode("a");
-        var web = Add("web", 1, Asks(0), more: spec => spec with
+        var web = Add("web", 1, Needs(0), more: spec => spec with
         {
             Template = spec.Template with { Restart = new RestartPolicy { Delay = TimeSpan.Zero } },
             Endpoint = new EndpointSpec { Ports = [new PortConfig { Target = 80, Published = 8000, PublishedEnd = 8002, Mode = PublishMode.Host }] },
@@ -206,7 +206,7 @@ public sealed class EvictionTests
     public void A_dry_run_sees_which_units_it_has_given_out()
     {
         plane.AddNode("a", node => Having(node, Offers(4, Unit("u1"), Unit("u2"))));
-        var id = Add("low", 3, Asks(0, Gpus(1)));
+        var id = Add("low", 3, Needs(0, Gpus(1)));
         var plan = PlacementPlan.Of(plane.State, plane.State.Service(id)!, plane.Now);
         Assert.That((plan.Placed, plan.Explanation.Fitting), Is.EqualTo((2, 0)));
         Assert.That(plan.Explanation.Reason, Does.Contain("insufficient resources"));
@@ -215,7 +215,7 @@ public sealed class EvictionTests
     private static NodeResources Offers(long cpus, params ReadOnlySpan<GenericResource> generic) =>
         new() { NanoCpus = cpus * ControlPlane.Core, MemoryBytes = 4096 * ControlPlane.MiB, Generic = [.. generic] };
 
-    private static NodeResources Asks(long cpus, params ReadOnlySpan<GenericResource> generic) => Offers(cpus, generic) with { MemoryBytes = 0 };
+    private static NodeResources Needs(long cpus, params ReadOnlySpan<GenericResource> generic) => Offers(cpus, generic) with { MemoryBytes = 0 };
 
     private static GenericResource Unit(string name) => new() { Kind = "gpu", Unit = name };
 
@@ -242,7 +242,7 @@ public sealed class EvictionTests
                 plane.Apply([.. changes]);
     }
 
-    /// <returns>how many of the service's tasks were told to go</returns>
+    /// <returns>the number of the service's tasks that were evicted, not counting gentle evictions</returns>
     private int EvictedIn(ServiceId id, int rounds, Action agents)
     {
         var evicted = new HashSet<TaskId>();

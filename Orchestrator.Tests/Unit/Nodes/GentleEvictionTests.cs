@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Nodes;
 
-/// <summary>Tasks that are to run elsewhere, and may take their time.</summary>
+/// <summary>Gentle eviction: a task keeps running while its replacement is prepared on another node.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class GentleEvictionTests
 {
@@ -48,7 +48,7 @@ public sealed class GentleEvictionTests
         plane.Advance(Defaults.DrainDeadline);
 
         plane.ChangeNode(old.NodeId!.Value.Value, node => node with { Spec = node.Spec with { Availability = Availability.Drain } });
-        // The services' controller may see the drain before the nodes' controller does.
+        // The service controller may see the drain before the node controller does.
         Assert.That(ServiceReconciler.Decide(new(plane.State, plane.Now, plane.Ids), old.ServiceId).Changes, Is.Empty);
         plane.Settle();
         Assert.That(plane.State.Task(old.Id)!.Desired, Is.EqualTo(TaskState.Running));
@@ -61,20 +61,20 @@ public sealed class GentleEvictionTests
     [TestCase(1UL, 1)]
     [TestCase(2UL, 2)]
     [TestCase(0UL, 4)]
-    public void As_many_slots_at_once_as_an_update_would_change(ulong parallelism, int expected)
+    public void Moves_respect_the_update_parallelism(ulong parallelism, int expected)
     {
         var id = Converged("web", 4, spec => spec with { Update = new UpdatePolicy { Parallelism = parallelism } });
         foreach (var task in plane.Running(id))
             Evict(task);
-        var most = 0;
+        var peak = 0;
         for (var step = 0; step < 30; step++)
         {
             plane.Settle();
-            most = Math.Max(most, plane.Wanted(id).Length - 4);
+            peak = Math.Max(peak, plane.Wanted(id).Length - 4);
             Assert.That(plane.Running(id), Has.Length.AtLeast(4));
             plane.RunAgents();
         }
-        Assert.That(most, Is.EqualTo(expected));
+        Assert.That(peak, Is.EqualTo(expected));
         OneTaskRunsInEachSlot(id, 4);
     }
 
@@ -108,7 +108,7 @@ public sealed class GentleEvictionTests
     }
 
     [Test]
-    public void What_ended_before_its_turn_and_is_not_wanted_again_is_not_moved()
+    public void A_task_that_completes_without_restart_is_not_moved()
     {
         var id = Converged("web", 1, spec => spec with
         {
@@ -122,7 +122,7 @@ public sealed class GentleEvictionTests
     }
 
     [Test]
-    public void When_the_node_of_the_old_task_is_lost_the_new_one_goes_on()
+    public void When_the_node_of_the_old_task_is_lost_the_new_one_continues()
     {
         var id = Converged("web", 1);
         var old = plane.Running(id).Single();
@@ -136,7 +136,7 @@ public sealed class GentleEvictionTests
     }
 
     [Test]
-    public void When_the_node_of_the_new_task_is_lost_the_old_one_goes_on_until_another_runs()
+    public void When_the_node_of_the_new_task_is_lost_the_old_one_runs_until_replaced()
     {
         var id = Converged("web", 1);
         var old = plane.Running(id).Single();
@@ -162,7 +162,7 @@ public sealed class GentleEvictionTests
     }
 
     [Test]
-    public void Slots_that_are_scaled_away_go_with_both_tasks()
+    public void Scaling_down_removes_both_tasks_of_a_slot()
     {
         var id = Converged("web", 3);
         foreach (var task in plane.Running(id))

@@ -68,7 +68,7 @@ public sealed class NodeEndpointTests
     }
 
     [Test]
-    public async Task Members_of_the_group_are_managers_and_nobody_else_is()
+    public async Task Only_Raft_members_have_a_manager_status()
     {
         await AddManagersAsync("m2", "m3", "m4");
         host.Group.Status = FakeGroup.Of("m2", FakeGroup.Member(FakeNode.Id.Value), FakeGroup.Member("m2"),
@@ -99,7 +99,7 @@ public sealed class NodeEndpointTests
     }
 
     [Test]
-    public async Task A_member_that_came_back_as_another_is_shown_as_it_can_be_reached()
+    public async Task A_node_that_rejoined_as_a_new_member_is_shown_as_reachable()
     {
         host.Group.Status = FakeGroup.Of(
             null, FakeGroup.Member(FakeNode.Id.Value, isReachable: false), FakeGroup.Member(FakeNode.Id.Value));
@@ -117,7 +117,7 @@ public sealed class NodeEndpointTests
     }
 
     [Test]
-    public async Task A_promotion_is_taken_as_a_wish_and_a_demotion_too()
+    public async Task Promotion_and_demotion_set_the_desired_role()
     {
         Assert.That((await ChangeRoleAsync(Worker, "manager")).Status, Is.EqualTo(200));
         Assert.That(host.State.Node(new NodeId(Worker))!.Spec.Role, Is.EqualTo(NodeRole.Manager));
@@ -175,7 +175,7 @@ public sealed class NodeEndpointTests
         await AddManagersAsync("m2", "m3");
         host.Group.Status = FakeGroup.Of(FakeNode.Id.Value, FakeGroup.Member(FakeNode.Id.Value), FakeGroup.Member("m2"),
             FakeGroup.Member("m3", isReachable: false));
-        var row = host.State.Node(new NodeId("m2"))!; // its agent is away; its log still takes part
+        var row = host.State.Node(new NodeId("m2"))!; // its agent is down, but its Raft member is reachable
         await host.ApplyAsync(Change.Update(row with { Status = row.Status with { State = NodeState.Down } }));
         Assert.That((await host.SendAsync("DELETE", "/nodes/m2")).Message,
             Does.Contain("2 managers would remain, 1 reachable: 2 are needed for a quorum"));
@@ -201,7 +201,7 @@ public sealed class NodeEndpointTests
     }
 
     [Test]
-    public async Task A_ready_node_is_removed_by_force_only_and_its_tasks_are_given_up_with_it()
+    public async Task A_ready_node_is_removed_by_force_only_and_its_tasks_are_orphaned()
     {
         var service = await host.CreateServiceAsync("web");
         var running = await host.AddTaskAsync(service, 1, TaskState.Running, Worker);
@@ -252,7 +252,7 @@ public sealed class NodeEndpointTests
     }
 
     [Test]
-    public async Task A_host_that_left_and_joined_again_is_told_from_what_it_was()
+    public async Task The_ambiguity_error_of_a_rejoined_host_points_to_its_stale_node()
     {
         var old = ApiHost.SampleNode("oldid", "worker1") with { Status = new NodeStatus { State = NodeState.Down } };
         await host.ApplyAsync(Change.Create(old));

@@ -2,7 +2,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Nodes;
 
-/// <summary>Promoting and demoting, in docker's words.</summary>
+/// <summary>node promote and node demote, with docker's messages.</summary>
 [TestFixture]
 public sealed class NodeRolesTests
 {
@@ -32,12 +32,12 @@ public sealed class NodeRolesTests
         """{"Labels":{"a":"b"},"Role":"worker","Availability":"drain"}""", "Manager node1 demoted in the swarm.\n")]
     [TestCase("update --role manager node2", "POST /nodes/w1/update?version=8",
         """{"Labels":null,"Role":"manager","Availability":"active"}""", "node2\n")]
-    public async Task Only_the_role_changes(string line, string request, string body, string told)
+    public async Task Only_the_role_changes(string line, string request, string body, string output)
     {
         await using var daemon = await DaemonAsync();
         var outcome = await CliRun.RunAsync(daemon, ["node", .. line.Split(' ')]);
         Assert.That(outcome.Error, Is.Empty);
-        Assert.That(outcome.Out, Is.EqualTo(told));
+        Assert.That(outcome.Out, Is.EqualTo(output));
         var sent = daemon.Seen.Last();
         Assert.That($"{sent.Method} {sent.Path}{sent.Query}", Is.EqualTo(request));
         Assert.That(sent.Body, Is.EqualTo(body));
@@ -45,11 +45,11 @@ public sealed class NodeRolesTests
 
     [TestCase("promote node1", "Node m1 is already a manager.\n")]
     [TestCase("demote node2", "Node w1 is already a worker.\n")]
-    public async Task What_it_is_already_is_said_and_nothing_is_sent(string line, string told)
+    public async Task An_unchanged_role_is_reported_and_no_update_is_sent(string line, string output)
     {
         await using var daemon = await DaemonAsync();
         var outcome = await CliRun.RunAsync(daemon, ["node", .. line.Split(' ')]);
-        Assert.That(outcome, Is.EqualTo(new CliOutcome(0, told, "")));
+        Assert.That(outcome, Is.EqualTo(new CliOutcome(0, output, "")));
         Assert.That(daemon.Seen.Select(seen => seen.Method), Has.All.EqualTo("GET"));
     }
 

@@ -15,7 +15,7 @@ public sealed class ProbingTests
     [TestCase("exec", """["pg_isready", ""]""", ProbeWay.Exec, """["pg_isready", ""]""")]
     [TestCase("grpc", ":9090/shop.Orders", ProbeWay.Grpc, "9090/shop.Orders")]
     [TestCase("cmd", "pg_isready -q", ProbeWay.Command, "pg_isready -q")]
-    public void A_question_may_be_written_as_people_write_it(string way, string text, ProbeWay expected, string target)
+    public void A_probe_target_accepts_common_notations(string way, string text, ProbeWay expected, string target)
     {
         var spec = SpecOf(("swarmnet.live." + way, text));
         Assert.That(OptionRules.Validate(spec), Is.Null);
@@ -42,12 +42,12 @@ public sealed class ProbingTests
     [TestCase("http-headers", """["Host"]""", "ASCII headers")]
     [TestCase("http-headers", """["A: b\r\nC: d"]""", "ASCII headers")]
     [TestCase("successes", "0", "expected an integer from 1 to 1000")]
-    public void What_is_wrong_is_named(string name, string text, string problem) =>
+    public void An_invalid_probe_label_is_explained(string name, string text, string problem) =>
         Assert.That(OptionRules.Validate(SpecOf(("swarmnet.ready." + name, text))),
             Does.Match($@"^labels? swarmnet\.ready\.({name}|\*): ").And.Contain(problem));
 
     [Test]
-    public void Only_one_way_can_be_asked() =>
+    public void Probe_types_are_mutually_exclusive() =>
         Assert.That(OptionRules.Validate(SpecOf(("swarmnet.ready.cmd", "true"), ("swarmnet.ready.tcp", "80"))),
             Is.EqualTo("labels swarmnet.ready.cmd and swarmnet.ready.tcp are mutually exclusive"));
 

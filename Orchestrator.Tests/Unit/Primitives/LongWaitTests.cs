@@ -17,7 +17,7 @@ public sealed class LongWaitTests
     }
 
     [Test]
-    public void A_timer_holds_what_is_left_of_a_limit()
+    public void A_capped_timeout_fits_a_timer()
     {
         using var timer = new CancellationTokenSource(LongWait.Capped(TimeSpan.FromHours(1440)), TimeProvider.System);
         Assert.That(timer.IsCancellationRequested, Is.False);

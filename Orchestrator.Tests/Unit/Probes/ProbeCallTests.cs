@@ -7,25 +7,25 @@ using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Probes;
 
-/// <summary>The task is this process.</summary>
+/// <summary>The test process stands in for the probed task.</summary>
 [TestFixture]
 internal sealed class ProbeCallTests
 {
     [TestCase("200 OK", "")]
     [TestCase("302 Found", "")]
     [TestCase("503 Not Yet", "GET http://localhost:PORT/healthz: 503 Not Yet")]
-    public async Task An_http_status_says_how_it_is(string status, string expected)
+    public async Task The_http_status_decides_the_probe_result(string status, string expected)
     {
         using var listener = Listen(out var port);
-        var answering = AnswerAsync(listener, status);
+        var responding = RespondAsync(listener, status);
         Assert.That(await AskAsync(ProbeWay.Http, $"http://localhost:{port}/healthz"),
             Is.EqualTo(expected.Replace("PORT", $"{port}", StringComparison.Ordinal)));
-        var request = await answering;
+        var request = await responding;
         Assert.That(request, Does.StartWith("GET /healthz HTTP/1.1").And.Contain($"Host: localhost:{port}"));
     }
 
     [Test]
-    public async Task Who_takes_a_connection_may_still_not_answer()
+    public async Task An_unresponsive_listener_passes_the_tcp_probe_and_fails_the_http_probe()
     {
         using var listener = Listen(out var port);
         Assert.That(await AskAsync(ProbeWay.Tcp, $"{port}"), Is.Empty);
@@ -35,7 +35,7 @@ internal sealed class ProbeCallTests
 
     [TestCase(ProbeWay.Http, "http://localhost:PORT/", "GET http://localhost:PORT/: Connection refused")]
     [TestCase(ProbeWay.Tcp, "PORT", "port PORT: Connection refused")]
-    public async Task Where_nobody_listens_the_answer_is_no(ProbeWay way, string target, string expected)
+    public async Task A_probe_of_a_closed_port_fails(ProbeWay way, string target, string expected)
     {
         using var closed = new ClosedPort();
         var port = closed.Port;
@@ -44,7 +44,7 @@ internal sealed class ProbeCallTests
     }
 
     [Test]
-    public async Task What_a_program_writes_moves_nobodys_cursor()
+    public async Task Control_characters_in_probe_output_are_replaced()
     {
         var runtime = new FakeRuntime(TimeProvider.System) { Answer = _ => new ExecResult(1, "\u001b[2Jgone") };
         Assert.That(await AskAsync(ProbeWay.Command, "check", runtime: runtime),
@@ -70,7 +70,7 @@ internal sealed class ProbeCallTests
         return listener;
     }
 
-    private static async Task<string> AnswerAsync(TcpListener listener, string status)
+    private static async Task<string> RespondAsync(TcpListener listener, string status)
     {
         using var client = await listener.AcceptTcpClientAsync();
         var buffer = new byte[4096];

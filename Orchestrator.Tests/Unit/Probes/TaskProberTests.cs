@@ -9,81 +9,81 @@ namespace Orchestrator.Tests.Unit.Probes;
 [TestFixture]
 internal sealed class TaskProberTests
 {
-    private static readonly ExecResult Yes = new(0, "");
-    private static readonly ExecResult No = new(1, "still loading");
+    private static readonly ExecResult Pass = new(0, "");
+    private static readonly ExecResult Fail = new(1, "still loading");
 
     [Test]
-    public async Task A_task_runs_when_it_is_ready_and_says_when_it_is_not_any_more()
+    public async Task A_task_runs_once_ready_and_reports_a_loss_of_readiness()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Runtime.Answer = _ => No;
-        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
-        await PassAsync(rig, 2);
+        rig.Runtime.Answer = _ => Fail;
+        rig.Worker.Apply(Assignments.Complete(1, Probed(ServiceOptions.Readiness.Prefix)));
+        await ProbeAsync(rig, 2);
         await Eventually.True("the report", () => rig.StatusOf(1)?.Message == "waiting for the readiness probe");
         Assert.That(rig.StatusOf(1), Has.Property("State").EqualTo(TaskState.Starting).And.Property("Error").Empty);
 
-        rig.Runtime.Answer = _ => Yes;
-        await PassAsync(rig, 1);
+        rig.Runtime.Answer = _ => Pass;
+        await ProbeAsync(rig, 1);
         await rig.UntilAsync(1, TaskState.Running);
 
-        rig.Runtime.Answer = _ => No;
-        await PassAsync(rig, 2);
+        rig.Runtime.Answer = _ => Fail;
+        await ProbeAsync(rig, 2);
         Assert.That(rig.StatusOf(1)!.Error, Is.Empty, "three in a row make it");
-        await PassAsync(rig, 1);
+        await ProbeAsync(rig, 1);
         await UntilErrorAsync(rig, "not ready: the probe command exited with code 1: still loading");
         Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Running), "it goes on");
 
-        rig.Runtime.Answer = _ => Yes;
-        await PassAsync(rig, 1);
+        rig.Runtime.Answer = _ => Pass;
+        await ProbeAsync(rig, 1);
         await UntilErrorAsync(rig, "");
     }
 
     [Test]
-    public async Task What_never_gets_ready_says_why_once_it_had_its_time()
+    public async Task A_task_that_never_gets_ready_reports_why_after_the_start_period()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Answer = _ => new ExecResult(null, "");
-        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
-        await PassAsync(rig, 15);
+        rig.Worker.Apply(Assignments.Complete(1, Probed(ServiceOptions.Readiness.Prefix)));
+        await ProbeAsync(rig, 15);
         await UntilErrorAsync(rig, "not ready: the probe command timed out after 5s");
         Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Starting));
     }
 
     [Test]
-    public async Task A_task_that_is_not_alive_any_more_is_stopped_for_it()
+    public async Task A_task_that_fails_its_liveness_probe_is_stopped()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Liveness.Prefix)));
+        rig.Worker.Apply(Assignments.Complete(1, Probed(ServiceOptions.Liveness.Prefix)));
         await rig.UntilAsync(1, TaskState.Running);
-        await PassAsync(rig, 1);
-        rig.Runtime.Answer = _ => No;
-        await PassAsync(rig, 3);
+        await ProbeAsync(rig, 1);
+        rig.Runtime.Answer = _ => Fail;
+        await ProbeAsync(rig, 3);
         await rig.UntilAsync(1, TaskState.Failed);
         Assert.That(rig.StatusOf(1)!.Error, Is.EqualTo("liveness probe failed: the probe command exited with code 1: still loading"));
         Assert.That(rig.Runtime.CountOf("stop"), Is.EqualTo(1));
     }
 
     [Test]
-    public async Task A_runtime_that_cannot_ask_is_no_answer()
+    public async Task An_unavailable_runtime_is_not_a_liveness_failure()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Answer = _ => throw new RuntimeException(RuntimeFailure.Unavailable, "the engine is gone");
-        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Liveness.Prefix)));
+        rig.Worker.Apply(Assignments.Complete(1, Probed(ServiceOptions.Liveness.Prefix)));
         await rig.UntilAsync(1, TaskState.Running);
-        await PassAsync(rig, 5);
+        await ProbeAsync(rig, 5);
         Assert.That((rig.StatusOf(1)!.State, rig.StatusOf(1)!.Error), Is.EqualTo((TaskState.Running, "")));
     }
 
     [Test]
-    public async Task What_can_never_be_asked_whether_it_is_ready_says_so()
+    public async Task A_readiness_probe_that_cannot_run_is_reported()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Answer = _ => throw new RuntimeException(RuntimeFailure.Unavailable, "exec is forbidden");
-        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Readiness.Prefix)));
-        await PassAsync(rig, 3);
+        rig.Worker.Apply(Assignments.Complete(1, Probed(ServiceOptions.Readiness.Prefix)));
+        await ProbeAsync(rig, 3);
         await UntilErrorAsync(rig, "not ready: the probe could not be run: exec is forbidden");
-        rig.Runtime.Answer = _ => Yes;
-        await PassAsync(rig, 1);
+        rig.Runtime.Answer = _ => Pass;
+        await ProbeAsync(rig, 1);
         await rig.UntilAsync(1, TaskState.Running);
         Assert.That(rig.StatusOf(1)!.Error, Is.Empty);
     }
@@ -92,15 +92,15 @@ internal sealed class TaskProberTests
     public async Task Readiness_and_liveness_wait_for_the_startup_probe()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Runtime.Answer = _ => No;
+        rig.Runtime.Answer = _ => Fail;
         rig.Worker.Apply(Assignments.Complete(1, With("startup.cmd=boot", "startup.retries=1000", "live.cmd=live", "live.retries=1")));
-        await PassAsync(rig, 15);
+        await ProbeAsync(rig, 15);
         Assert.That(rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Starting));
         Assert.That(rig.Runtime.Calls, Has.None.EndsWith(" live"));
 
-        rig.Runtime.Answer = _ => Yes;
+        rig.Runtime.Answer = _ => Pass;
         await rig.AdvanceUntilAsync(1, TaskState.Running, TimeSpan.FromSeconds(1));
-        rig.Runtime.Answer = _ => No;
+        rig.Runtime.Answer = _ => Fail;
         await rig.AdvanceUntilAsync(1, TaskState.Failed, TimeSpan.FromSeconds(1));
         Assert.That(rig.StatusOf(1)!.Error, Does.StartWith("liveness probe failed: the probe command"));
     }
@@ -113,7 +113,7 @@ internal sealed class TaskProberTests
         rig.Runtime.Answer = _ =>
         {
             times.Enqueue(rig.Clock.GetUtcNow());
-            return No;
+            return Fail;
         };
         rig.Worker.Apply(Assignments.Complete(1, With("startup.cmd=boot", "startup.initial-delay=20s", "startup.retries=3")));
         await rig.AdvanceUntilAsync(1, TaskState.Failed, TimeSpan.FromSeconds(1));
@@ -127,7 +127,7 @@ internal sealed class TaskProberTests
     {
         await using var rig = await new WorkerRig().StartAsync();
         var (count, readyAfter) = (0, 0);
-        rig.Runtime.Answer = _ => Interlocked.Increment(ref count) == 3 ? No : Yes;
+        rig.Runtime.Answer = _ => Interlocked.Increment(ref count) == 3 ? Fail : Pass;
         rig.Reporting = status => readyAfter = status.State == TaskState.Running && readyAfter == 0 ? count : readyAfter;
         rig.Worker.Apply(Assignments.Complete(1, With("ready.cmd=check", "ready.successes=3")));
         await rig.AdvanceUntilAsync(1, TaskState.Running, TimeSpan.FromSeconds(1));
@@ -145,7 +145,7 @@ internal sealed class TaskProberTests
         await Eventually.True("the wait", () => rig.Failed.Contains("Prepare: waiting for a manager to send secret db"));
         rig.Worker.Apply(new TaskFileSet { Put = [new TaskFileContent { Id = secret.Id, Data = "hunter2\n"u8.ToArray() }] });
 
-        await PassAsync(rig, 15);
+        await ProbeAsync(rig, 15);
         await UntilErrorAsync(rig, "not ready: the probe command exited with code 1: denied: -p<hidden> ");
         var prepared = rig.Runtime.Prepared.Values.Single();
         Assert.That((prepared.Container.Env.Single(), prepared.Files), Is.EqualTo(("PASSWORD=hunter2\n", (TaskFolder?)null)));
@@ -156,17 +156,17 @@ internal sealed class TaskProberTests
     public async Task The_role_follows_the_probe_and_leaves_the_task_ready([Values] bool isEngineDown)
     {
         await using var rig = await new WorkerRig().StartAsync();
-        rig.Runtime.Answer = _ => No;
-        rig.Worker.Apply(Assignments.Complete(1, Asked(ServiceOptions.Primary.Prefix)));
+        rig.Runtime.Answer = _ => Fail;
+        rig.Worker.Apply(Assignments.Complete(1, Probed(ServiceOptions.Primary.Prefix)));
         await rig.UntilAsync(1, TaskState.Running);
         Assert.That(rig.StatusOf(1)!.IsPrimary, Is.False);
 
-        rig.Runtime.Answer = _ => Yes;
-        await PassAsync(rig, 1);
+        rig.Runtime.Answer = _ => Pass;
+        await ProbeAsync(rig, 1);
         await Eventually.True("the promotion", () => rig.StatusOf(1)!.IsPrimary);
 
-        rig.Runtime.Answer = _ => isEngineDown ? throw new RuntimeException(RuntimeFailure.Unavailable, "gone") : No;
-        await PassAsync(rig, 1);
+        rig.Runtime.Answer = _ => isEngineDown ? throw new RuntimeException(RuntimeFailure.Unavailable, "gone") : Fail;
+        await ProbeAsync(rig, 1);
         await Eventually.True("the demotion", () => !rig.StatusOf(1)!.IsPrimary);
         Assert.That(rig.StatusOf(1)!.Serves, Is.True);
     }
@@ -186,8 +186,8 @@ internal sealed class TaskProberTests
             options.Select(option => option.Split('=', 2)).Select(pair => KeyValuePair.Create("swarmnet." + pair[0], pair[1]))),
     };
 
-    /// <summary>So many answers later.</summary>
-    private static Task PassAsync(WorkerRig rig, int answers)
+    /// <summary>Advances the clock until this many more probes have run.</summary>
+    private static Task ProbeAsync(WorkerRig rig, int answers)
     {
         var given = rig.Runtime.CountOf("execute");
         return Eventually.True($"{answers} more answers", () =>
@@ -200,6 +200,6 @@ internal sealed class TaskProberTests
     private static Task UntilErrorAsync(WorkerRig rig, string error) =>
         Eventually.TrueAsync(() => rig.StatusOf(1)!.Error == error, $"error '{error}'", () => $"{rig.StatusOf(1)}");
 
-    private static Assignment Asked(string question) =>
-        Assignments.Of() with { ServiceLabels = StringMap.Empty.Add(question + "cmd", "check") };
+    private static Assignment Probed(string prefix) =>
+        Assignments.Of() with { ServiceLabels = StringMap.Empty.Add(prefix + "cmd", "check") };
 }

@@ -41,7 +41,7 @@ public sealed class ClientSessionsTests
     }
 
     [Test]
-    public void A_late_copy_of_a_command_that_nobody_waits_for_is_not_applied()
+    public void A_command_below_the_lowest_outstanding_sequence_is_not_applied()
     {
         Apply(Envelope(1, "a"));
         Apply(Envelope(3, "c") with { LowestOutstanding = 3 });
@@ -62,7 +62,7 @@ public sealed class ClientSessionsTests
     }
 
     [Test]
-    public void The_client_that_was_silent_for_longest_is_forgotten_and_its_retry_is_not_applied()
+    public void The_least_recently_used_client_is_evicted_and_its_retry_is_not_applied()
     {
         Apply(Envelope(1, "a", client: 1));
         Apply(Envelope(1, "b", client: 2));
@@ -76,7 +76,7 @@ public sealed class ClientSessionsTests
     }
 
     [Test]
-    public void A_retry_of_a_client_born_after_the_last_one_was_forgotten_is_applied()
+    public void A_retry_of_a_client_created_after_the_last_eviction_is_applied()
     {
         for (var other = 0UL; other < ClientSessions.MaxClients + 2; other++)
             Apply(Envelope(1, $"other {other}", client: 100 + other));
@@ -108,7 +108,7 @@ public sealed class ClientSessionsTests
     }
 
     [Test]
-    public void What_cannot_be_read_stops_the_member()
+    public void An_unreadable_entry_or_snapshot_stops_the_member()
     {
         var newer = Envelope(1, "a").Encode();
         newer[1] = 2;

@@ -26,7 +26,7 @@ public sealed class CommandEnvelopeTests
     }
 
     [Test]
-    public void Every_cut_of_an_envelope_is_refused()
+    public void Every_truncated_envelope_is_rejected()
     {
         var bytes = new CommandEnvelope { Client = 1, Sequence = 1, Command = default }.Encode();
         for (var length = 0; length < bytes.Length; length++)

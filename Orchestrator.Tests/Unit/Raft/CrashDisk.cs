@@ -2,12 +2,12 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>A disk that knows what it promised to keep: a power cut leaves that and any part of the rest.</summary>
-/// <remarks>Files live in a real directory, the log reads from there; the survivors go to another.</remarks>
+/// <summary>Simulates power loss: flushed data survives, along with a random part of the unflushed data.</summary>
+/// <remarks>The log reads from a real directory. A crash writes the surviving data to another directory.</remarks>
 internal sealed class CrashDisk : ILogDisk
 {
     private readonly string _directory;
-    private readonly Random _chance;
+    private readonly Random _random;
     private int _lastOperation;
     private readonly Lock _gate = new();
     private readonly PosixDisk _disk = new();
@@ -16,11 +16,11 @@ internal sealed class CrashDisk : ILogDisk
     private readonly List<KeyValuePair<string, CrashFile?>> _unflushedNames = [];
     private int _operations;
 
-    /// <param name="lastOperation">every operation after so many fails</param>
+    /// <param name="lastOperation">The number of operations that succeed. All later ones fail.</param>
     public CrashDisk(string directory, Random chance, int lastOperation)
     {
         _directory = directory;
-        _chance = chance;
+        _random = chance;
         _lastOperation = lastOperation;
         _live = Existing(directory);
         _kept = new Dictionary<string, CrashFile>(_live);
@@ -38,7 +38,7 @@ internal sealed class CrashDisk : ILogDisk
     public void Write(DiskFile file, long offset, ReadOnlySpan<byte> bytes)
     {
         var copy = bytes.ToArray();
-        Step(file.Path, () => Put(copy), () => Put(copy[..(_chance.Next(copy.Length + 1))]));
+        Step(file.Path, () => Put(copy), () => Put(copy[..(_random.Next(copy.Length + 1))]));
 
         bool Put(byte[] part)
         {
@@ -62,7 +62,7 @@ internal sealed class CrashDisk : ILogDisk
         return true;
     }, () =>
     {
-        if (_chance.Next(2) == 0)
+        if (_random.Next(2) == 0)
             _live[file.Path].FailFlush();
         return true;
     });
@@ -92,34 +92,34 @@ internal sealed class CrashDisk : ILogDisk
         return true;
     });
 
-    /// <summary>Only the process ended: the next one finds everything that was written, flushed or not.</summary>
+    /// <summary>Simulates a process restart without power loss: unflushed writes survive too.</summary>
     public void Restart(int lastOperation)
     {
         _operations = 0;
         _lastOperation = lastOperation;
     }
 
-    /// <summary>Cuts the power: writes what is left to another directory.</summary>
-    /// <param name="survives">by file name, whether an unflushed change of its directory entry is kept; null: random</param>
+    /// <summary>Simulates power loss and writes the surviving files to another directory.</summary>
+    /// <param name="survives">By file name, whether an unflushed directory change is kept. Null: random.</param>
     public void Crash(string target, Func<string, bool>? survives = null)
     {
         Directory.CreateDirectory(target);
         foreach (var (name, file) in _unflushedNames)
-            if (survives?.Invoke(Path.GetFileName(name)) ?? _chance.Next(2) == 0)
+            if (survives?.Invoke(Path.GetFileName(name)) ?? _random.Next(2) == 0)
                 Set(_kept, name, file);
         foreach (var (path, file) in _kept)
-            File.WriteAllBytes(Path.Combine(target, Path.GetFileName(path)), file.Survivor(_chance));
+            File.WriteAllBytes(Path.Combine(target, Path.GetFileName(path)), file.Survivor(_random));
     }
 
-    /// <param name="atTheEnd">what the first operation that fails still does</param>
-    private T Step<T>(string path, Func<T> work, Func<T>? atTheEnd = null)
+    /// <param name="partialWork">The partial effect of the first failing operation.</param>
+    private T Step<T>(string path, Func<T> work, Func<T>? partialWork = null)
     {
         lock (_gate)
         {
             if (_operations++ < _lastOperation)
                 return work();
-            if (_operations == _lastOperation + 1 && atTheEnd is not null)
-                atTheEnd();
+            if (_operations == _lastOperation + 1 && partialWork is not null)
+                partialWork();
             throw new LogException(LogFailure.InputOutput, $"the disk is gone: {path}");
         }
     }

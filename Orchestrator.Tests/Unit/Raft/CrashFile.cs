@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>What a file surely holds, and the writes that no flush covers yet.</summary>
+/// <summary>A file's durable content and its unflushed writes.</summary>
 internal sealed class CrashFile(params byte[] flushed)
 {
     private const int Sector = 512;
@@ -12,29 +12,27 @@ internal sealed class CrashFile(params byte[] flushed)
 
     public void SetLength(long length) => _pending.Add(new Change(length, null));
 
-    /// <summary>
-    /// A failed flush: the pages count as clean; readers see them, and no flush writes them. The length is not a page.
-    /// </summary>
+    /// <summary>Simulates a failed fsync: dirty pages are marked clean and lost. Length changes stay pending.</summary>
     public void FailFlush() => _pending.RemoveAll(change => change.Bytes is not null);
 
     public void Flush()
     {
         foreach (var change in _pending)
-            Make(change);
+            Apply(change);
         _pending.Clear();
     }
 
-    /// <summary>The content after a power cut: unflushed lengths or not, unflushed writes whole, in part, or with holes.</summary>
+    /// <summary>The content after power loss. Each unflushed change is kept, lost, truncated or torn.</summary>
     public byte[] Survivor(Random chance)
     {
         foreach (var (offset, bytes) in _pending)
             switch (chance.Next(4))
             {
                 case 0:
-                    Make(new Change(offset, bytes));
+                    Apply(new Change(offset, bytes));
                     break;
                 case 1:
-                    Make(new Change(offset, bytes?[..chance.Next(bytes.Length + 1)]));
+                    Apply(new Change(offset, bytes?[..chance.Next(bytes.Length + 1)]));
                     break;
                 case 2 when bytes is not null:
                     PutSectors(offset, bytes, chance);
@@ -56,7 +54,7 @@ internal sealed class CrashFile(params byte[] flushed)
         }
     }
 
-    private void Make(Change change)
+    private void Apply(Change change)
     {
         if (change.Bytes is not null)
             Put(change.Offset, change.Bytes);
@@ -71,6 +69,6 @@ internal sealed class CrashFile(params byte[] flushed)
         bytes.CopyTo(_flushed, offset);
     }
 
-    /// <param name="Bytes">null: the file ends at the offset</param>
+    /// <param name="Bytes">Null sets the file length to the offset.</param>
     private readonly record struct Change(long Offset, byte[]? Bytes);
 }

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.Raft;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>Lives of a node, each ended by a kill or a power cut at a random operation of the disk.</summary>
+/// <summary>Runs a node repeatedly. Each run ends with a kill or power loss at a random disk operation.</summary>
 public sealed class CrashTests
 {
     private const int Lives = 8;
@@ -21,24 +21,24 @@ public sealed class CrashTests
 
     [Test]
     public Task No_acknowledged_command_is_lost_or_reordered_by_kills_and_power_cuts([ValueSource(nameof(Seeds))] int seed) =>
-        LiveAsync(seed, static (_, _) => Task.CompletedTask);
+        CrashAsync(seed, static (_, _) => Task.CompletedTask);
 
     [Test]
-    public Task Nor_while_the_key_changes_again_and_again([Range(31, 36)] int seed) => LiveAsync(seed, RotateAsync);
+    public Task No_command_is_lost_during_key_rotation([Range(31, 36)] int seed) => CrashAsync(seed, RotateAsync);
 
-    /// <param name="beside">goes on until the node refuses</param>
-    private async Task LiveAsync(int seed, Func<NodeBench, Random, Task> beside)
+    /// <param name="background">Runs concurrently with the proposals until the node fails.</param>
+    private async Task CrashAsync(int seed, Func<NodeBench, Random, Task> background)
     {
         var history = new History();
         for (var life = 0; life < Lives; life++)
         {
             var chance = new Random((seed * 1000) + life);
             var disk = new CrashDisk(Options(life).Directory, chance, chance.Next(2, 120));
-            await RunAsync(new Life(disk, life, chance, beside), $"{life}", history);
+            await RunAsync(new Life(disk, life, chance, background), $"{life}", history);
             for (var kill = 0; chance.Next(2) == 0; kill++)
             {
                 disk.Restart(chance.Next(2, 60));
-                await RunAsync(new Life(disk, life, chance, beside), $"{life}-{kill}", history);
+                await RunAsync(new Life(disk, life, chance, background), $"{life}-{kill}", history);
             }
             disk.Crash(Options(life + 1).Directory);
         }
@@ -59,7 +59,7 @@ public sealed class CrashTests
         catch (Exception e) when (e is LogException or ProposalException
             && e.Message.Contains("the disk is gone", StringComparison.Ordinal))
         {
-            // Ended while it started.
+            // The disk failed during startup.
         }
     }
 
@@ -79,7 +79,7 @@ public sealed class CrashTests
         }
     }
 
-    /// <summary>It may hear of the end of the disk itself.</summary>
+    /// <summary>Rotates keys until the node fails. A rotation can also hit the disk failure directly.</summary>
     private static async Task RotateAsync(NodeBench node, Random chance)
     {
         try
@@ -93,7 +93,7 @@ public sealed class CrashTests
         }
         catch (Exception e) when (e is ProposalException or LogException or InvariantException)
         {
-            // The life is over.
+            // The node has crashed.
         }
     }
 
@@ -108,11 +108,11 @@ public sealed class CrashTests
 
     private sealed record Life(CrashDisk Disk, int Number, Random Chance, Func<NodeBench, Random, Task> Beside)
     {
-        /// <summary>A seed for each; drawn before the disk's threads draw from the same source.</summary>
+        /// <summary>One seed per proposer, drawn before the disk's threads use the same generator.</summary>
         public int[] Proposers { get; } = [.. Enumerable.Range(0, Chance.Next(1, 5)).Select(_ => Chance.Next())];
     }
 
-    /// <summary>What was acknowledged, and what a start showed: that must stay as well.</summary>
+    /// <summary>The commands that must survive: acknowledged ones, and those recovered at any startup.</summary>
     private sealed class History
     {
         private readonly Lock _gate = new();

@@ -5,10 +5,10 @@ using Orchestrator.Tests.Support.Raft;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>How proposals share flushes, wait, give up and fail, with the disk held still where it matters.</summary>
+/// <summary>Batching, backpressure, cancellation and failure of proposals, tested by blocking disk flushes.</summary>
 public sealed class GroupCommitTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private TemporaryDirectory _directory = null!;
     private RaftNodeOptions _options = null!;
@@ -65,7 +65,7 @@ public sealed class GroupCommitTests
             await leader.TurnAsync();
         }
         hold.Release();
-        await Task.WhenAll(proposals).WaitAsync(Patience);
+        await Task.WhenAll(proposals).WaitAsync(Timeout);
         Assert.That(appends, Is.EqualTo(new[] { 1, 10 }));
     }
 
@@ -82,7 +82,7 @@ public sealed class GroupCommitTests
         var flushing = leader.ProposeAsync("in the flush");
         await hold.Reached;
         var waiting = leader.ProposeAsync("in the inbox");
-        await group.Followers(leader).First().ProposeAsync("forwarded").WaitAsync(Patience / 2);
+        await group.Followers(leader).First().ProposeAsync("forwarded").WaitAsync(Timeout / 2);
 
         // One election timeout to step down, the proposal timeout, and two ticks.
         for (var tick = 0; tick < 20 + 60 + 2; tick++)
@@ -93,11 +93,11 @@ public sealed class GroupCommitTests
         }
         Assert.That(leader.Status.Role, Is.Not.EqualTo(RaftRole.Leader));
         foreach (var proposal in new[] { flushing, waiting })
-            Assert.That(async () => await proposal.WaitAsync(Patience / 2), Throws.TypeOf<ProposalException>());
+            Assert.That(async () => await proposal.WaitAsync(Timeout / 2), Throws.TypeOf<ProposalException>());
     }
 
     [Test]
-    public async Task A_full_inbox_makes_proposers_wait_and_they_can_give_up_there()
+    public async Task A_full_inbox_blocks_proposers_and_they_can_cancel()
     {
         await using var node = await NodeBench.StartAsync(_options with { InboxCapacity = 1, MaxOutstanding = 2 }, _disk);
         await node.ProposeAsync("a");
@@ -117,7 +117,7 @@ public sealed class GroupCommitTests
 
     [TestCase(LogFailure.FlushFailed)]
     [TestCase(LogFailure.DiskFull)]
-    public async Task A_failing_disk_fails_all_who_wait_and_ends_the_loop(LogFailure failure)
+    public async Task A_failing_disk_fails_all_pending_proposals_and_ends_the_loop(LogFailure failure)
     {
         await using (var node = await NodeBench.StartAsync(_options, _disk))
         {
@@ -148,7 +148,7 @@ public sealed class GroupCommitTests
                 throw new LogException(LogFailure.DiskFull, "no room for the snapshot");
         };
         await using var node = NodeBench.Start(_options with { SnapshotEntries = 1 }, _disk);
-        Assert.That(async () => await node.Loop.WaitAsync(Patience),
+        Assert.That(async () => await node.Loop.WaitAsync(Timeout),
             Throws.TypeOf<LogException>().With.Message.EqualTo("no room for the snapshot"));
     }
 

@@ -2,26 +2,26 @@ using Orchestrator.Tests.Support.Raft;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>Stops the disk at the next flush until it is released.</summary>
+/// <summary>Blocks the next disk flush until released.</summary>
 internal sealed class HeldFlush : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ManualResetEventSlim _released = new();
 
-    /// <param name="then">runs in the flush when it is released; may throw</param>
-    /// <param name="suffix">of the files that are held</param>
+    /// <param name="then">Runs inside the flush after the release. May throw.</param>
+    /// <param name="suffix">Only files with this suffix are blocked.</param>
     public HeldFlush(FaultyDisk disk, Action? then = null, string suffix = ".log") => disk.OnFlush = path =>
     {
         if (!path.EndsWith(suffix, StringComparison.Ordinal))
             return;
         _reached.TrySetResult();
-        _released.Wait(Patience);
+        _released.Wait(Timeout);
         then?.Invoke();
     };
 
-    public Task Reached => _reached.Task.WaitAsync(Patience);
+    public Task Reached => _reached.Task.WaitAsync(Timeout);
 
     public void Release() => _released.Set();
 

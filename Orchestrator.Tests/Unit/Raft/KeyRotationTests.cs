@@ -5,7 +5,7 @@ using Orchestrator.Tests.Support.Raft;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>A new key while the manager works; afterwards nothing needs the old one.</summary>
+/// <summary>Key rotation on a running manager. Afterwards no file needs the old key.</summary>
 public sealed class KeyRotationTests
 {
     private TemporaryDirectory _directory = null!;
@@ -37,13 +37,13 @@ public sealed class KeyRotationTests
                 Assert.That(KeyFile(_options.Directory), Is.Not.EqualTo(old));
             }
         }
-        // A file under a key that is not there is refused.
+        // Startup would reject a file that is encrypted with a missing key.
         await using var again = await NodeBench.StartAsync(_options);
         Assert.That(again.Machine.Commands, Is.EqualTo(commands));
     }
 
     [Test]
-    public async Task After_the_change_snapshots_are_as_rare_as_before()
+    public async Task Key_rotation_does_not_increase_the_snapshot_frequency()
     {
         await using var node = await NodeBench.StartAsync(_options);
         await node.ProposeAsync("a");
@@ -93,13 +93,13 @@ public sealed class KeyRotationTests
     }
 
     [Test]
-    public async Task A_key_that_is_old_is_replaced_by_itself()
+    public async Task An_expired_key_is_rotated_automatically()
     {
         await using var group = await NodeGroup.StartAsync(1);
         var member = await group.LeaderAsync();
         var old = KeyFile(member.Directory);
-        var made = member.Node.Time.GetUtcNow() - KeyRotation.Lifetime + TimeSpan.FromMinutes(15);
-        File.SetLastWriteTimeUtc(Path.Combine(member.Directory, DataFiles.Keys), made.UtcDateTime);
+        var created = member.Node.Time.GetUtcNow() - KeyRotation.Lifetime + TimeSpan.FromMinutes(15);
+        File.SetLastWriteTimeUtc(Path.Combine(member.Directory, DataFiles.Keys), created.UtcDateTime);
         using var stop = new CancellationTokenSource();
         var running = new KeyRotation(member.Node, NullLogger.Instance).RunAsync(stop.Token);
         var passed = 0;

@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>How a group grows, shrinks and hands over, and what it refuses.</summary>
+/// <summary>Adding and removing members, leadership transfer, and rejected changes.</summary>
 public sealed class MembershipChangesTests
 {
     private NodeGroup _group = null!;
@@ -47,7 +47,7 @@ public sealed class MembershipChangesTests
     }
 
     [Test]
-    public async Task What_would_leave_too_few_is_refused_unless_forced()
+    public async Task A_removal_that_would_lose_the_quorum_is_rejected()
     {
         _group = await NodeGroup.StartAsync(3);
         var leader = await _group.LeaderAsync();
@@ -61,7 +61,7 @@ public sealed class MembershipChangesTests
     }
 
     [Test]
-    public async Task Who_is_connected_but_does_not_answer_the_leader_counts_as_away()
+    public async Task A_connected_but_unresponsive_member_counts_as_unreachable()
     {
         _group = await NodeGroup.StartAsync(3);
         var leader = await _group.LeaderAsync();
@@ -77,7 +77,7 @@ public sealed class MembershipChangesTests
     }
 
     [Test]
-    public async Task Only_the_leader_changes_the_group_and_says_who_that_is()
+    public async Task A_follower_rejects_a_membership_change_and_names_the_leader()
     {
         _group = await NodeGroup.StartAsync(3);
         var leader = await _group.LeaderAsync();
@@ -89,7 +89,7 @@ public sealed class MembershipChangesTests
     }
 
     [Test]
-    public async Task Who_is_removed_is_reached_until_that_is_committed()
+    public async Task A_removed_member_stays_connected_until_its_removal_is_committed()
     {
         _group = await NodeGroup.StartAsync(3);
         var leader = await _group.LeaderAsync();
@@ -124,15 +124,15 @@ public sealed class MembershipChangesTests
     {
         _group = await NodeGroup.StartAsync(3);
         var leader = await _group.LeaderAsync();
-        var heir = _group.Followers(leader).Last();
-        var office = leader.Leadership!;
-        await _group.DriveAsync(leader.Changes.TransferLeadershipAsync(heir.Id, default));
-        Assert.That((await _group.LeaderAsync()).Id, Is.EqualTo(heir.Id));
-        Assert.That(office.Lost.IsCancellationRequested, Is.True);
+        var successor = _group.Followers(leader).Last();
+        var leadership = leader.Leadership!;
+        await _group.DriveAsync(leader.Changes.TransferLeadershipAsync(successor.Id, default));
+        Assert.That((await _group.LeaderAsync()).Id, Is.EqualTo(successor.Id));
+        Assert.That(leadership.Lost.IsCancellationRequested, Is.True);
     }
 
     [Test]
-    public async Task A_hand_over_to_one_that_is_not_there_fails_and_the_leader_stays()
+    public async Task A_leadership_transfer_to_a_stopped_member_fails_and_the_leader_stays()
     {
         _group = await NodeGroup.StartAsync(3);
         var leader = await _group.LeaderAsync();
@@ -148,8 +148,8 @@ public sealed class MembershipChangesTests
 
     private async Task RefusesAsync(Task change, MembershipFailure failure, string text)
     {
-        var why = (await Assert.ThrowsAsync<MembershipException>(() => _group.DriveAsync(change)))!;
-        Assert.That(why.Failure, Is.EqualTo(failure), why.Message);
-        Assert.That(why.Message, Does.Contain(text));
+        var error = (await Assert.ThrowsAsync<MembershipException>(() => _group.DriveAsync(change)))!;
+        Assert.That(error.Failure, Is.EqualTo(failure), error.Message);
+        Assert.That(error.Message, Does.Contain(text));
     }
 }

@@ -5,7 +5,7 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>Connects members without sockets. Links are cut, held and watched by the test.</summary>
+/// <summary>An in-memory network between members. Tests can partition, delay and observe its links.</summary>
 internal sealed class MemoryNetwork : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<MemberId, Func<Message, ValueTask>> _doors = new();
@@ -15,32 +15,31 @@ internal sealed class MemoryNetwork : IAsyncDisposable
     private readonly ConcurrentDictionary<MemberId, Membership> _followed = new();
     private long _sent;
 
-    /// <summary>How often a message arrives; 0: it is lost.</summary>
+    /// <summary>How many times a message is delivered. 0 drops it.</summary>
     public Func<Message, int> Copies { get; set; } = _ => 1;
 
-    /// <summary>Messages given to it so far.</summary>
     public long Sent => Interlocked.Read(ref _sent);
 
-    /// <summary>Nothing is on its way, but over links that are held.</summary>
+    /// <summary>True if no message is in flight, except on held links.</summary>
     public bool IsIdle => _pumps.All(pump => pump.Value.IsIdle || _held.ContainsKey(pump.Key));
 
     public IPeerTransport For(MemberId member) => new Port(this, member);
 
-    public void Open(MemberId member, Func<Message, ValueTask> door) => _doors[member] = door;
+    public void Open(MemberId member, Func<Message, ValueTask> receiver) => _doors[member] = receiver;
 
     public void Close(MemberId member) => _doors.TryRemove(member, out _);
 
-    /// <summary>Whom a real transport would keep connections to.</summary>
+    /// <summary>The members to which a real transport would keep connections.</summary>
     public Membership FollowedBy(MemberId member) => _followed[member];
 
-    /// <summary>Both ways, with everybody.</summary>
+    /// <summary>Cuts or restores the member's links to all others, in both directions.</summary>
     public void Isolate(MemberId member, IEnumerable<MemberId> others, bool isCut = true)
     {
         foreach (var other in others.Where(other => other != member))
             (_cut[new Link(member, other)], _cut[new Link(other, member)]) = (isCut, isCut);
     }
 
-    /// <summary>Messages to the member wait, from now on.</summary>
+    /// <summary>Delays new messages to the member until the network is released.</summary>
     public void HoldTo(MemberId member, IEnumerable<MemberId> others)
     {
         foreach (var other in others.Where(other => other != member))
@@ -77,10 +76,10 @@ internal sealed class MemoryNetwork : IAsyncDisposable
     {
         public void Attach(MemberId member, ulong incarnation, int format, Action<MemberId> lost)
         {
-            // Links are never reported as broken: elections have to do without hints.
+            // Links are never reported as broken, so elections rely on timeouts alone.
         }
 
-        // Whoever has a door can be reached.
+        // Only recorded: every member with a registered receiver is reachable.
         public void Follow(Membership membership) => network._followed[self] = membership;
 
         public void Send(Message message) => network.Send(message);
@@ -123,8 +122,8 @@ internal sealed class MemoryNetwork : IAsyncDisposable
             {
                 if (_network._held.TryGetValue(_link, out var held))
                     await held.Task;
-                if (_network.IsUp(_link) && _network._doors.TryGetValue(_link.To, out var door))
-                    await door(message);
+                if (_network.IsUp(_link) && _network._doors.TryGetValue(_link.To, out var receiver))
+                    await receiver(message);
                 Interlocked.Decrement(ref _inFlight);
             }
         }

@@ -23,11 +23,11 @@ public sealed class NewGroupTests
     private RaftNodeOptions Options => NodeBench.Options(_directory) with { SnapshotEntries = 5, Address = "10.0.0.7:2377" };
 
     [Test]
-    public async Task A_member_that_lost_its_group_leads_one_of_its_own_with_all_that_it_had()
+    public async Task A_member_that_lost_its_quorum_forms_a_new_group_with_its_whole_log()
     {
         await MakeMemberOfThreeAsync(Options);
         var before = Stored(Options.Directory);
-        NewGroup.OfMember(Options, Outside(new RecordingMachine()), () => Encoding.UTF8.GetBytes("the last"));
+        NewGroup.OfMember(Options, Context(new RecordingMachine()), () => Encoding.UTF8.GetBytes("the last"));
 
         await using var bench = await NodeBench.StartAsync(Options);
         Assert.That(bench.Machine.Commands, Is.EqualTo((string[])[.. Written, "from elsewhere", "the last"]));
@@ -46,7 +46,7 @@ public sealed class NewGroupTests
         await MakeMemberOfThreeAsync(Options);
         var before = Stored(Options.Directory);
         Assert.That(() => NewGroup.OfMember(
-            Options, Outside(new RecordingMachine()), () => throw new InvalidOperationException("no")), Throws.InvalidOperationException);
+            Options, Context(new RecordingMachine()), () => throw new InvalidOperationException("no")), Throws.InvalidOperationException);
         Assert.That(Stored(Options.Directory), Is.EqualTo(before));
     }
 
@@ -80,16 +80,16 @@ public sealed class NewGroupTests
     }
 
     [Test]
-    public async Task A_group_of_a_state_goes_on_behind_it()
+    public async Task A_group_created_from_a_state_continues_after_its_index()
     {
-        NewGroup.OfState(Options, Outside(new RecordingMachine()), 70, Encoding.UTF8.GetBytes("60 early\n70 late"));
+        NewGroup.OfState(Options, Context(new RecordingMachine()), 70, Encoding.UTF8.GetBytes("60 early\n70 late"));
         await using var bench = await NodeBench.StartAsync(Options);
         Assert.That(bench.Machine.Commands, Is.EqualTo((string[])["early", "late"]));
         Assert.That((await bench.ProposeAsync("new")).Index, Is.GreaterThan(70));
         Assert.That(bench.Node.Status.Membership.Members.Single().Id, Is.EqualTo(bench.Node.Status.Self));
     }
 
-    /// <summary>Was one, is now one of three: the others are gone, and what came last is not committed.</summary>
+    /// <summary>Grows a single member into one of three. The others are down. The tail is uncommitted.</summary>
     private static async Task MakeMemberOfThreeAsync(RaftNodeOptions options)
     {
         await using (var bench = await NodeBench.StartAsync(options))
@@ -118,7 +118,7 @@ public sealed class NewGroupTests
         try
         {
             NewGroup.OfMember(
-                options, Outside(new RecordingMachine()) with { Disk = disk }, () => Encoding.UTF8.GetBytes("the last"));
+                options, Context(new RecordingMachine()) with { Disk = disk }, () => Encoding.UTF8.GetBytes("the last"));
             return true;
         }
         catch (LogException e) when (e.Message.Contains("the disk is gone", StringComparison.Ordinal))
@@ -144,7 +144,7 @@ public sealed class NewGroupTests
         return bench.Storage.Member with { First = new Membership { Incarnation = bench.Storage.Member.First.Incarnation } };
     }
 
-    private static RaftContext Outside(IStateMachine machine) =>
+    private static RaftContext Context(IStateMachine machine) =>
         new(machine, NullLogger.Instance, TimeProvider.System);
 
     private static void Copy(string from, string to)

@@ -9,15 +9,15 @@ using Orchestrator.Tests.Support.Raft;
 namespace Orchestrator.Tests.Unit.Raft;
 
 /// <summary>
-/// Members on real disks with a network in memory and a clock that moves only when nobody has anything left to do: a
-/// slow machine makes no difference.
+/// Raft members with real disks, an in-memory network and a fake clock. The clock advances only when all members are
+/// idle, so a slow machine does not affect the result.
 /// </summary>
 internal sealed class NodeGroup : IAsyncDisposable
 {
     private const ulong Incarnation = 7;
-    private const int MostTicks = 4000;
+    private const int MaxTicks = 4000;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly FakeTimeProvider _time = new();
@@ -46,11 +46,11 @@ internal sealed class NodeGroup : IAsyncDisposable
         return group;
     }
 
-    /// <summary>A host that waits to be taken in.</summary>
+    /// <summary>Adds a host that is not a member yet.</summary>
     public GroupMember AddJoiner(ulong id) => Add(
         new Member(new MemberId(id), $"n{id}", $"a{id}", false), new Membership { Incarnation = Incarnation });
 
-    /// <summary>Waits until one leads and every running member but those knows it.</summary>
+    /// <summary>Waits until there is a leader that all running members know, except the excluded ones.</summary>
     public async Task<GroupMember> LeaderAsync(params GroupMember[] without)
     {
         GroupMember? leader = null;
@@ -66,13 +66,13 @@ internal sealed class NodeGroup : IAsyncDisposable
 
     public IEnumerable<GroupMember> Followers(GroupMember leader) => _members.Where(member => member != leader);
 
-    /// <summary>Moves the clock until it is so.</summary>
-    public async Task UntilAsync(string what, Func<bool> isSo)
+    /// <summary>Advances the clock until the condition holds.</summary>
+    public async Task UntilAsync(string what, Func<bool> condition)
     {
-        for (var i = 0; i < MostTicks; i++)
+        for (var i = 0; i < MaxTicks; i++)
         {
             await SettleAsync();
-            if (isSo())
+            if (condition())
                 return;
             _time.Advance(TimeSpan.FromMilliseconds(50));
         }
@@ -104,16 +104,16 @@ internal sealed class NodeGroup : IAsyncDisposable
 
     public void Pass(TimeSpan time) => _time.Advance(time);
 
-    /// <summary>Waits until nobody has anything to do but to wait for the clock.</summary>
+    /// <summary>Waits until all members and the network are idle.</summary>
     public async Task SettleAsync()
     {
         for (var quiet = 0; quiet < 2;)
         {
             var before = Network.Sent;
             foreach (var member in _members.Where(member => member.IsRunning))
-                await member.TurnAsync().WaitAsync(Patience);
+                await member.TurnAsync().WaitAsync(Timeout);
             var isQuiet = Network.IsIdle && Network.Sent == before
-                && _members.All(member => !member.IsRunning || member.HasNothingToDo);
+                && _members.All(member => !member.IsRunning || member.HasNoPendingWork);
             quiet = isQuiet ? quiet + 1 : 0;
             if (!isQuiet)
                 await Task.Yield();
@@ -149,7 +149,7 @@ internal sealed class NodeGroup : IAsyncDisposable
     }
 }
 
-/// <summary>One member of a group, over several lives.</summary>
+/// <summary>A restartable member of a group.</summary>
 internal sealed class GroupMember(
     NodeGroup group, RaftNodeOptions options, NewMember self, Func<IStateMachine, RaftContext> contextOf)
     : IAsyncDisposable
@@ -171,9 +171,9 @@ internal sealed class GroupMember(
 
     public MemberStatus Status => Node.Status;
 
-    public bool HasNothingToDo => Status is { IsWriting: false } status && status.AppliedIndex == status.CommitIndex;
+    public bool HasNoPendingWork => Status is { IsWriting: false } status && status.AppliedIndex == status.CommitIndex;
 
-    /// <summary>The present one; null while this member does not lead.</summary>
+    /// <summary>Null while this member is not the leader.</summary>
     public Leadership? Leadership
     {
         get
@@ -214,6 +214,6 @@ internal sealed class GroupMember(
     public Task<Applied> ProposeAsync(string command, CancellationToken ct = default) =>
         Node.ProposeAsync(Encoding.UTF8.GetBytes(command), ct).AsTask();
 
-    /// <summary>Completes after a turn of the loop.</summary>
+    /// <summary>Completes after one iteration of the node's loop.</summary>
     public Task TurnAsync() => Node.CallAsync(_ => { }, default);
 }

@@ -24,7 +24,7 @@ public sealed class RaftNodeAloneTests
     {
         await using (var first = NodeBench.Start(_options))
         {
-            // The first entry of each term is the leader's own.
+            // The leader appends an empty entry at the start of each term.
             Assert.That((await first.ProposeAsync("a")).Index, Is.EqualTo(2));
             Assert.That((await first.ProposeAsync("b")).Index, Is.EqualTo(3));
             await first.BarrierAsync();
@@ -36,7 +36,7 @@ public sealed class RaftNodeAloneTests
     }
 
     [Test]
-    public async Task Much_that_is_to_be_applied_leaves_turns_to_others()
+    public async Task A_large_backlog_is_applied_over_several_loop_iterations()
     {
         var (shown, node) = (new List<ulong>(), (RaftNode?)null);
         await using (var first = NodeBench.Start(_options))
@@ -58,7 +58,7 @@ public sealed class RaftNodeAloneTests
     }
 
     [Test]
-    public async Task A_snapshot_and_the_commands_behind_it_make_the_same_state_and_old_segments_go()
+    public async Task A_snapshot_and_later_commands_restore_the_state_after_compaction()
     {
         var (options, commands) = await TwoSnapshotsAsync();
         await using var second = await NodeBench.StartAsync(options);
@@ -67,7 +67,7 @@ public sealed class RaftNodeAloneTests
     }
 
     [Test]
-    public async Task Commands_go_on_while_a_snapshot_is_written()
+    public async Task Commands_are_applied_while_a_snapshot_is_written()
     {
         using var written = new ManualResetEventSlim();
         var machine = new RecordingMachine { BeforeWrite = () => written.Wait(Eventually.Patience) };
@@ -83,7 +83,7 @@ public sealed class RaftNodeAloneTests
     [Test]
     public async Task A_large_state_is_written_again_when_the_log_has_grown_by_a_quarter_of_it([Values(1, 64)] int limitMegabytes)
     {
-        // After an election because of a slow flush, a command would be in the log twice.
+        // A slow flush must not trigger an election, which would put a command in the log twice.
         var options = _options with
         {
             SnapshotEntries = 4, SnapshotBytes = limitMegabytes * 1024 * 1024,
@@ -101,7 +101,7 @@ public sealed class RaftNodeAloneTests
     }
 
     [Test]
-    public async Task A_damaged_newest_snapshot_costs_nothing_but_time()
+    public async Task A_corrupt_newest_snapshot_loses_no_commands()
     {
         var (options, commands) = await TwoSnapshotsAsync();
         var newest = DataFiles.Snapshot(options.Directory, DataFiles.Indexes(options.Directory, ".snap")[^1]);
@@ -113,7 +113,7 @@ public sealed class RaftNodeAloneTests
     }
 
     [Test]
-    public async Task Two_damaged_snapshots_are_refused_because_the_log_begins_behind_them()
+    public async Task Two_corrupt_snapshots_fail_startup_because_the_log_is_compacted()
     {
         var (options, _) = await TwoSnapshotsAsync();
         foreach (var index in DataFiles.Indexes(options.Directory, DataFiles.SnapshotSuffix))
@@ -207,27 +207,27 @@ public sealed class RaftNodeAloneTests
             await node.ProposeAsync($"{name} {i}");
     }
 
-    /// <summary>A snapshot is decided on with a command that is applied.</summary>
-    private static async Task ProposeUntilAsync(NodeBench node, string name, Func<bool> isSo)
+    /// <summary>Keeps proposing, because only an applied command triggers a snapshot.</summary>
+    private static async Task ProposeUntilAsync(NodeBench node, string name, Func<bool> condition)
     {
-        const int patience = 10_000;
-        for (var i = 0; !isSo(); i++)
+        const int maxProposals = 10_000;
+        for (var i = 0; !condition(); i++)
         {
-            Assert.That(i, Is.LessThan(patience), "it never came");
+            Assert.That(i, Is.LessThan(maxProposals), "it never came");
             await node.ProposeAsync($"{name} {i}");
         }
     }
 
-    /// <summary>Proposes until the log begins behind a snapshot; snapshots are written beside, at their own pace.</summary>
+    /// <summary>Proposes until the first segment is compacted. Snapshots are written in the background.</summary>
     private async Task<(RaftNodeOptions Options, IReadOnlyList<string> Commands)> TwoSnapshotsAsync()
     {
-        const int patience = 100_000;
+        const int maxProposals = 100_000;
         var options = _options with { SnapshotEntries = 4, SegmentBytes = 100, KeptEntries = 2 };
         var commands = new List<string>();
         await using (var node = NodeBench.Start(options))
             while (DataFiles.Indexes(options.Directory, DataFiles.SegmentSuffix) is [] or [1, ..])
             {
-                Assert.That(commands, Has.Count.LessThan(patience), "no segment was ever removed");
+                Assert.That(commands, Has.Count.LessThan(maxProposals), "no segment was ever removed");
                 commands.Add($"command {commands.Count}");
                 await node.ProposeAsync(commands[^1]);
             }

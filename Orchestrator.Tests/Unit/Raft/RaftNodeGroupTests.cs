@@ -6,7 +6,7 @@ using Orchestrator.Tests.Unit.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>Several members that agree: leaders come and go, messages are lost, and each command counts once.</summary>
+/// <summary>Consensus under leader changes and message loss. Each command is applied exactly once.</summary>
 public sealed class RaftNodeGroupTests
 {
     private NodeGroup _group = null!;
@@ -43,12 +43,12 @@ public sealed class RaftNodeGroupTests
     }
 
     [Test]
-    public async Task What_was_given_to_a_leader_that_is_gone_is_given_to_the_next_and_counts_once()
+    public async Task A_proposal_is_retried_at_the_next_leader_and_applied_once()
     {
         _group = await NodeGroup.StartAsync(3);
         var leader = await _group.LeaderAsync();
         var follower = _group.Followers(leader).First();
-        _group.Network.Copies = message => message is Message.AppendReply ? 0 : 1; // written, and never confirmed
+        _group.Network.Copies = message => message is Message.AppendReply ? 0 : 1; // Appended, never acknowledged.
         var proposal = follower.ProposeAsync("a");
         await _group.SettleAsync();
         Assert.That(proposal.IsCompleted, Is.False);
@@ -60,7 +60,7 @@ public sealed class RaftNodeGroupTests
     }
 
     [Test]
-    public async Task A_forward_that_is_lost_is_made_again_and_a_doubled_one_counts_once()
+    public async Task A_lost_forward_is_retried_and_a_duplicate_is_applied_once()
     {
         _group = await NodeGroup.StartAsync(3);
         var follower = _group.Followers(await _group.LeaderAsync()).First();
@@ -72,18 +72,18 @@ public sealed class RaftNodeGroupTests
     }
 
     [Test]
-    public async Task A_leader_that_is_cut_off_loses_its_office_and_what_it_fenced_is_refused()
+    public async Task A_partitioned_leader_loses_leadership_and_its_fenced_proposals_are_rejected()
     {
         _group = await NodeGroup.StartAsync(3);
         var old = await _group.LeaderAsync();
-        var office = old.Leadership!;
-        var fenced = new FencedProposer(old.Node, office);
+        var leadership = old.Leadership!;
+        var fenced = new FencedProposer(old.Node, leadership);
         Assert.That((await _group.DriveAsync(Propose(fenced, "in office"))).Accepted, Is.True);
         _group.Network.Isolate(old.Id, _group.Ids);
         var late = Propose(fenced, "too late");
         var plain = old.ProposeAsync("not fenced");
         await _group.LeaderAsync(without: old);
-        await _group.UntilAsync("the office is lost", () => office.Lost.IsCancellationRequested);
+        await _group.UntilAsync("the office is lost", () => leadership.Lost.IsCancellationRequested);
         Assert.That(old.Leadership, Is.Null);
         _group.Network.Isolate(old.Id, _group.Ids, isCut: false);
         Assert.That((await _group.DriveAsync(late)).Refusal, Is.EqualTo(new Refusal(RefusalKind.Stale, "leadership")));
@@ -93,18 +93,18 @@ public sealed class RaftNodeGroupTests
     }
 
     [Test]
-    public async Task Without_a_majority_proposals_and_reads_fail_and_say_what_is_missing()
+    public async Task Without_a_quorum_proposals_and_reads_fail_with_the_reason()
     {
         _group = await NodeGroup.StartAsync(3);
         var alone = await _group.LeaderAsync();
         foreach (var other in _group.Followers(alone).ToArray())
             await other.StopAsync();
         var waiting = alone.ProposeAsync("a");
-        var why = (await Assert.ThrowsAsync<ProposalException>(() => _group.DriveAsync(waiting)))!;
-        Assert.That(why.Failure, Is.EqualTo(ProposalFailure.NoLeader));
-        Assert.That(why.Message, Does.Contain("not known whether").And.Contain("1 more must be running"));
+        var error = (await Assert.ThrowsAsync<ProposalException>(() => _group.DriveAsync(waiting)))!;
+        Assert.That(error.Failure, Is.EqualTo(ProposalFailure.NoLeader));
+        Assert.That(error.Message, Does.Contain("not known whether").And.Contain("1 more must be running"));
         var late = alone.ProposeAsync("b");
-        await _group.SettleAsync(); // at once: the clock stands still
+        await _group.SettleAsync(); // Fails immediately: the clock does not advance.
         Assert.That(async () => await late, Throws.TypeOf<ProposalException>()
             .With.Property(nameof(ProposalException.Failure)).EqualTo(ProposalFailure.NoLeader));
         Assert.That(async () => await alone.Node.ReadBarrierAsync(default), Throws.TypeOf<ProposalException>());
@@ -128,14 +128,14 @@ public sealed class RaftNodeGroupTests
     }
 
     [Test]
-    public async Task A_question_that_is_lost_is_asked_again()
+    public async Task A_lost_ReadIndex_request_is_retried()
     {
         _group = await NodeGroup.StartAsync(3);
         var follower = _group.Followers(await _group.LeaderAsync()).First();
-        var asked = 0;
-        _group.Network.Copies = message => message is Message.ReadIndex && asked++ == 0 ? 0 : 1;
+        var requests = 0;
+        _group.Network.Copies = message => message is Message.ReadIndex && requests++ == 0 ? 0 : 1;
         await _group.DriveAsync(follower.Node.ReadBarrierAsync(default).AsTask());
-        Assert.That(asked, Is.GreaterThan(1));
+        Assert.That(requests, Is.GreaterThan(1));
     }
 
     [Test]
@@ -153,21 +153,21 @@ public sealed class RaftNodeGroupTests
     }
 
     [Test]
-    public async Task A_member_that_was_away_for_long_gets_a_snapshot_with_sessions_and_members()
+    public async Task A_member_that_was_down_for_long_catches_up_from_a_snapshot()
     {
         _group = await NodeGroup.StartAsync(3, options => options with { SnapshotEntries = 20, KeptEntries = 3 });
         var leader = await _group.LeaderAsync();
-        var away = _group.Followers(leader).First();
-        await StopForLongAsync(away);
+        var lagging = _group.Followers(leader).First();
+        await StopForLongAsync(lagging);
         var commands = Enumerable.Range(0, 100).Select(i => $"command {i}").ToArray();
         foreach (var command in commands)
             await _group.ProposeAsync(leader, command);
-        away.Start();
+        lagging.Start();
         await _group.AllHaveAsync(commands);
-        Assert.That(away.Machine.Restored, Is.EqualTo(1));
-        await _group.ProposeAsync(away, "after the snapshot");
-        await away.StopAsync();
-        away.Start();
+        Assert.That(lagging.Machine.Restored, Is.EqualTo(1));
+        await _group.ProposeAsync(lagging, "after the snapshot");
+        await lagging.StopAsync();
+        lagging.Start();
         await _group.AllHaveAsync([.. commands, "after the snapshot"]);
     }
 
@@ -176,8 +176,8 @@ public sealed class RaftNodeGroupTests
     {
         _group = await NodeGroup.StartAsync(3, options => options with { SnapshotEntries = 20, KeptEntries = 3 });
         var leader = await _group.LeaderAsync();
-        var (away, dead) = (_group.Followers(leader).First(), _group.Followers(leader).Last());
-        await StopForLongAsync(away);
+        var (lagging, dead) = (_group.Followers(leader).First(), _group.Followers(leader).Last());
+        await StopForLongAsync(lagging);
         var commands = Enumerable.Range(0, 50).Select(i => $"command {i}").ToArray();
         foreach (var command in commands)
             await _group.ProposeAsync(leader, command);
@@ -187,9 +187,9 @@ public sealed class RaftNodeGroupTests
             () => Task.FromResult(DataFiles.Indexes(leader.Directory, DataFiles.SnapshotSuffix)), found => found is not []);
         foreach (var index in snapshots)
             Damages.Flip(DataFiles.Snapshot(leader.Directory, index), 100);
-        away.Start();
+        lagging.Start();
         await _group.AllHaveAsync(commands);
-        Assert.That(away.Machine.Restored, Is.EqualTo(1));
+        Assert.That(lagging.Machine.Restored, Is.EqualTo(1));
         Assert.That(leader.Status.Role, Is.EqualTo(RaftRole.Leader));
     }
 
@@ -203,7 +203,7 @@ public sealed class RaftNodeGroupTests
         await _group.AllHaveAsync(large);
     }
 
-    /// <summary>A member that is away for a short time only is not in need of a snapshot: its entries are kept.</summary>
+    /// <summary>Stops the member long enough that the leader no longer keeps log entries for it.</summary>
     private async Task StopForLongAsync(GroupMember member)
     {
         await member.StopAsync();

@@ -22,7 +22,7 @@ public sealed class RaftNodeOptionsTests
     [TestCase(5, 100, 1000, "between 10 ms and 1 s")]
     [TestCase(50, 100, 61_000, "at most 1 min")]
     [TestCase(50, 100, 11_000, "three election timeouts")]
-    public void Times_that_do_not_fit_together_are_refused_with_what_to_give(
+    public void Inconsistent_timings_are_rejected_with_the_valid_range(
         int tick, int heartbeat, int election, string message)
     {
         var options = Good with

@@ -2,7 +2,7 @@ using Orchestrator.Tests.Support.Raft;
 
 namespace Orchestrator.Tests.Unit.Raft;
 
-/// <summary>What a manager has confirmed to a client, that manager shows from then on; and showing costs no write.</summary>
+/// <summary>A manager's reads include every write that it has acknowledged. Reads cause no disk write.</summary>
 public sealed class ReadYourWritesTests
 {
     [Test]

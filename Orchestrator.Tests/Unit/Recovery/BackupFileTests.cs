@@ -19,7 +19,7 @@ public sealed class BackupFileTests
     }
 
     [Test]
-    public async Task A_real_backup_takes_as_many_rounds_as_it_says_and_shows_nothing_of_its_content()
+    public async Task A_backup_uses_enough_key_derivation_rounds_and_contains_no_plaintext()
     {
         var content = new byte[1000];
         using var key = BackupKey.Create(Passphrase, IdSource.Secure.Fill);
@@ -61,27 +61,27 @@ public sealed class BackupFileTests
     }
 
     [Test]
-    public async Task Pieces_that_are_missing_doubled_moved_or_of_another_file_are_noticed()
+    public async Task Missing_duplicate_reordered_or_foreign_frames_are_detected()
     {
         var content = Content(4 * BackupFrame.Size);
         var file = await WriteAsync(content);
         var other = await WriteAsync(content);
-        var (header, pieces) = Split(file);
+        var (header, frames) = Split(file);
         var (_, others) = Split(other);
-        byte[][][] wrongs =
+        byte[][][] forgeries =
         [
-            [pieces[0], pieces[2], pieces[3]],
-            [pieces[0], pieces[0], pieces[1], pieces[2], pieces[3]],
-            [pieces[1], pieces[0], pieces[2], pieces[3]],
-            [pieces[0], others[1], pieces[2], pieces[3]],
-            [pieces[3]],
+            [frames[0], frames[2], frames[3]],
+            [frames[0], frames[0], frames[1], frames[2], frames[3]],
+            [frames[1], frames[0], frames[2], frames[3]],
+            [frames[0], others[1], frames[2], frames[3]],
+            [frames[3]],
         ];
-        foreach (var wrong in wrongs)
-            Assert.That(await FaultAsync([.. header, .. wrong.SelectMany(piece => piece)]), Is.EqualTo(BackupFault.Changed));
-        // The end is where the writer said so: a piece cannot be made the last one.
-        var shortened = pieces[1].ToArray();
+        foreach (var wrong in forgeries)
+            Assert.That(await FaultAsync([.. header, .. wrong.SelectMany(frame => frame)]), Is.EqualTo(BackupFault.Changed));
+        // The final-frame flag is authenticated: an earlier frame cannot be marked as the last one.
+        var shortened = frames[1].ToArray();
         shortened[3] |= 0x80;
-        Assert.That(await FaultAsync([.. header, .. pieces[0], .. shortened]), Is.EqualTo(BackupFault.Changed));
+        Assert.That(await FaultAsync([.. header, .. frames[0], .. shortened]), Is.EqualTo(BackupFault.Changed));
     }
 
     [Test]
@@ -96,14 +96,14 @@ public sealed class BackupFileTests
 
     private static (byte[] Header, byte[][] Pieces) Split(byte[] file)
     {
-        var pieces = new List<byte[]>();
+        var frames = new List<byte[]>();
         for (var at = BackupKey.HeaderSize; at < file.Length;)
         {
             var length = BackupFrame.PrefixSize + BackupFrame.LengthOf(file.AsSpan(at))!.Value;
-            pieces.Add(file[at..(at + length)]);
+            frames.Add(file[at..(at + length)]);
             at += length;
         }
-        return (file[..BackupKey.HeaderSize], [.. pieces]);
+        return (file[..BackupKey.HeaderSize], [.. frames]);
     }
 
     private static async Task<BackupFault> FaultAsync(byte[] file, string passphrase = Passphrase) =>
@@ -112,7 +112,7 @@ public sealed class BackupFileTests
     private static Task<ReadOnlyMemory<byte>> ReadAsync(byte[] file, string passphrase = Passphrase) =>
         BackupFile.ReadAsync(new MemoryStream(file), passphrase, Limit, default);
 
-    /// <summary>With one round only: thousands of files are read here.</summary>
+    /// <summary>Uses one key derivation round, because the tests read thousands of files.</summary>
     private static async Task<byte[]> WriteAsync(byte[] content)
     {
         using var key = BackupKey.Create(Passphrase, IdSource.Secure.Fill, rounds: 1);

@@ -25,15 +25,15 @@ public sealed class ClusterRestoreTests
         Assert.That(restore.Identity.ClusterId, Is.EqualTo(ClusterId));
         Assert.That(restore.Identity.Role, Is.EqualTo(NodeRole.Manager));
         var first = restore.FirstTransaction("10.0.0.9:2377", "process", Services);
-        var made = first.Changes.Select(change => change.Value).OfType<Node>().Single(node => node.Id == restore.Identity.NodeId);
-        Assert.That((made.ManagerAddress, made.Description.Hostname, made.Description.Runtime),
+        var created = first.Changes.Select(change => change.Value).OfType<Node>().Single(node => node.Id == restore.Identity.NodeId);
+        Assert.That((created.ManagerAddress, created.Description.Hostname, created.Description.Runtime),
             Is.EqualTo(("10.0.0.9:2377", "restored", "process")));
         var outcome = restore.Outcome();
         Assert.That((outcome.NodeId, outcome.TakenAt, outcome.FormerManagers), Is.EqualTo((restore.Identity.NodeId, image.TakenAt, 1)));
     }
 
     [Test]
-    public async Task What_is_sealed_well_but_is_no_state_of_a_cluster_is_refused_with_the_reason()
+    public async Task A_decryptable_backup_without_valid_cluster_state_is_rejected_with_the_reason()
     {
         var image = await ImageAsync();
         await RefusesAsync([0xC1], "cannot be used: cannot read BackupImage");
@@ -43,11 +43,11 @@ public sealed class ClusterRestoreTests
         await RefusesAsync(RecordSerializer.Serialize(image with { State = without }), "cannot be used");
     }
 
-    private static async Task RefusesAsync(byte[] content, string told)
+    private static async Task RefusesAsync(byte[] content, string expected)
     {
         var refused = await Assert.ThrowsAsync<ApiException>(() => ReadAsync(content));
         Assert.That(refused!.Status, Is.EqualTo(400));
-        Assert.That(refused.Message, Does.Contain(told));
+        Assert.That(refused.Message, Does.Contain(expected));
     }
 
     private static async Task<BackupImage> ImageAsync()

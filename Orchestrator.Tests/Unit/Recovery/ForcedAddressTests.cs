@@ -10,7 +10,7 @@ using StoredNode = Orchestrator.Executable.Configuration.StoredNode;
 
 namespace Orchestrator.Tests.Unit.Recovery;
 
-/// <summary>Where a manager that carries on by force is found afterwards.</summary>
+/// <summary>A manager's listen and advertise addresses after --force-new-cluster.</summary>
 public sealed class ForcedAddressTests
 {
     private static readonly StoredNode Stored = new()
@@ -20,14 +20,14 @@ public sealed class ForcedAddressTests
 
     [TestCase("")]
     [TestCase("0.0.0.0:2377", Description = "what the docker client sends when nobody says anything")]
-    public void It_stays_where_it_was_when_nobody_says_anything(string listen) => Assert.That(Of(listen, ""), Is.Null);
+    public void Addresses_are_kept_by_default(string listen) => Assert.That(Of(listen, ""), Is.Null);
 
     [Test]
-    public void Another_advertised_address_leaves_it_listening_where_it_was() =>
+    public void A_new_advertise_address_keeps_the_listen_address() =>
         Assert.That(Of("", "10.0.0.9"), Is.EqualTo(Choice("0.0.0.0:2377", "10.0.0.9:2377")));
 
     [Test]
-    public void Who_listens_at_one_address_is_reached_there_and_a_free_port_is_found()
+    public void A_specific_listen_address_is_advertised_with_a_free_port()
     {
         var chosen = Of("127.0.0.1:0", "")!;
         Assert.That((chosen.Listen.Address, chosen.Listen.Port), Is.EqualTo((IPAddress.Loopback, chosen.Advertise.Port)));
@@ -35,14 +35,14 @@ public sealed class ForcedAddressTests
     }
 
     [Test]
-    public void Who_listens_at_all_addresses_is_reached_where_it_was_at_the_new_port()
+    public void A_wildcard_listen_address_keeps_the_advertised_IP_with_the_new_port()
     {
         var chosen = Of("0.0.0.0:0", "")!;
         Assert.That(chosen.Advertise, Is.EqualTo(new IPEndPoint(IPAddress.Parse("10.0.0.1"), chosen.Listen.Port)));
     }
 
     [Test]
-    public void What_cannot_be_listened_on_is_refused_before_anything_is_stopped()
+    public void An_unusable_listen_address_is_rejected_before_anything_is_stopped()
     {
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
@@ -51,7 +51,7 @@ public sealed class ForcedAddressTests
     }
 
     [Test]
-    public void Settings_of_the_daemon_that_would_win_are_named() => Assert.That(
+    public void An_overriding_daemon_setting_is_named_in_the_error() => Assert.That(
         () => Of("", "10.0.0.9", new DaemonOptions { Advertise = "10.0.0.7" }),
         Throws.TypeOf<ApiException>().With.Message.Contains("10.0.0.7"));
 

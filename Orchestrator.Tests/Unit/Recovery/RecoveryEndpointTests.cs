@@ -35,7 +35,7 @@ public sealed class RecoveryEndpointTests
     }
 
     [Test]
-    public async Task Without_a_leader_there_is_a_backup_of_what_this_manager_knows_when_it_is_asked_for()
+    public async Task Without_a_leader_only_a_stale_backup_is_possible()
     {
         await _host.AsManagerAsync();
         _host.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "why");
@@ -61,7 +61,7 @@ public sealed class RecoveryEndpointTests
     }
 
     [Test]
-    public async Task A_new_key_is_for_managers()
+    public async Task Key_rotation_requires_a_manager()
     {
         Assert.That((await _host.SendAsync("POST", "/swarmnet/v1/rotate-key")).Status, Is.EqualTo(503));
         await _host.AsManagerAsync();
@@ -84,11 +84,11 @@ public sealed class RecoveryEndpointTests
     [TestCase("", "4 bytes")]
     [TestCase("{", "4 bytes")]
     [TestCase("{}", "a passphrase is required")]
-    public async Task A_restore_that_makes_no_sense_is_refused(string json, string told)
+    public async Task A_malformed_restore_request_is_rejected(string json, string expected)
     {
         using var response = await RestoreAsync(json, []);
         Assert.That((int)response.StatusCode, Is.EqualTo(400));
-        Assert.That(await response.Content.ReadAsStringAsync(), Does.Contain(told));
+        Assert.That(await response.Content.ReadAsStringAsync(), Does.Contain(expected));
         Assert.That(_host.Node.Restore, Is.Null);
     }
 

@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Recovery;
 
-/// <summary>backup, restore and doctor as a user types them.</summary>
+/// <summary>The backup, restore and doctor CLI commands.</summary>
 public sealed class RecoveryTests
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("swarmnet-recovery-");
@@ -13,20 +13,20 @@ public sealed class RecoveryTests
     public void TearDown() => _directory.Delete(recursive: true);
 
     [Test]
-    public async Task A_backup_goes_to_a_file_of_its_owner_and_replaces_another_only_by_force()
+    public async Task A_backup_file_is_owner_only_and_is_overwritten_only_with_force()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /swarmnet/v1/backup", "sealed");
         var path = Path.Combine(_directory.FullName, "a.bak");
-        var made = await RunAsync(daemon, "correct horse", "backup", path);
-        Assert.That(made.ExitCode, Is.Zero, made.Error);
+        var created = await RunAsync(daemon, "correct horse", "backup", path);
+        Assert.That(created.ExitCode, Is.Zero, created.Error);
         Assert.That(await File.ReadAllTextAsync(path), Is.EqualTo("sealed"));
         Assert.That(File.GetUnixFileMode(path), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
         Assert.That(daemon.Seen.Single().Body, Is.EqualTo("""{"Passphrase":"correct horse"}"""));
-        Assert.That(made.Out + made.Error, Does.Not.Contain("correct horse"));
+        Assert.That(created.Out + created.Error, Does.Not.Contain("correct horse"));
 
         var again = await RunAsync(daemon, "correct horse", "backup", path);
         Assert.That((again.ExitCode, again.Error), Is.EqualTo((4, $"Error: {path} exists\n  Choose another name, or replace it with --force.\n")));
-        Assert.That(made.Error, Does.Not.Contain("may be missing"));
+        Assert.That(created.Error, Does.Not.Contain("may be missing"));
         var stale = await RunAsync(daemon, "correct horse", "backup", "--force", "--stale", path);
         Assert.That(stale.ExitCode, Is.Zero);
         Assert.That(stale.Error, Does.EndWith("The backup holds this manager's local state; the latest changes may be missing.\n"));
@@ -47,7 +47,7 @@ public sealed class RecoveryTests
     [TestCase("short", null, "shorter than 8 characters")]
     [TestCase(null, "one passphrase,another one", "do not match")]
     [TestCase(null, "tiny,tiny", "shorter than 8 characters")]
-    public async Task A_passphrase_that_cannot_be_used_is_refused_before_anything_is_sent(string? variable, string? typed, string told)
+    public async Task A_passphrase_that_cannot_be_used_is_refused_before_anything_is_sent(string? variable, string? typed, string text)
     {
         await using var daemon = await FakeDaemon.StartAsync();
         var lines = new Queue<string>(typed?.Split(',') ?? []);
@@ -57,13 +57,13 @@ public sealed class RecoveryTests
             AskSecret = _ => lines.TryDequeue(out var line) ? line : null,
         }, ["-H", daemon.Address, "backup", Path.Combine(_directory.FullName, "c.bak")]);
         Assert.That(outcome.ExitCode, Is.EqualTo(2));
-        Assert.That(outcome.Error, Does.Contain(told));
+        Assert.That(outcome.Error, Does.Contain(text));
         Assert.That(daemon.Seen, Is.Empty);
         Assert.That(_directory.GetFiles("c.bak*"), Is.Empty);
     }
 
     [Test]
-    public async Task A_passphrase_file_goes_before_the_environment_and_loses_its_line_end()
+    public async Task A_passphrase_file_overrides_the_environment_and_its_newline_is_trimmed()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /swarmnet/v1/backup", "sealed");
         using var output = new MemoryStream();
@@ -78,7 +78,7 @@ public sealed class RecoveryTests
     }
 
     [Test]
-    public async Task A_restore_sends_the_request_and_the_file_and_tells_what_became_of_it()
+    public async Task A_restore_sends_the_request_and_the_file_and_reports_the_outcome()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /swarmnet/v1/restore",
             """{"NodeID":"n7","TakenAt":"2026-11-20T10:00:00Z","Services":2,"FormerManagers":3}""");
@@ -120,7 +120,7 @@ public sealed class RecoveryTests
     }
 
     [Test]
-    public async Task The_doctor_looks_at_the_host_itself_when_its_daemon_does_not_answer()
+    public async Task The_doctor_inspects_the_local_host_when_the_daemon_is_unreachable()
     {
         var full = new FindingDto { Severity = "error", Check = "space", What = "0 MiB (0 %) are free at /var/lib/swarmnet" };
         var outcome = await CliRun.RunAsync(

@@ -38,7 +38,7 @@ public sealed class ListViewTests
     [TestCase(3700, "About an hour")]
     [TestCase(86400 * 3, "3 days")]
     [TestCase(86400 * 21, "3 weeks")]
-    public void An_age_is_told_in_words(double seconds, string expected) =>
+    public void An_age_is_formatted_in_words(double seconds, string expected) =>
         Assert.That(Ages.Describe(TimeSpan.FromSeconds(seconds)), Is.EqualTo(expected));
 
     private static string Print(IReadOnlyList<Row> rows, string? format)

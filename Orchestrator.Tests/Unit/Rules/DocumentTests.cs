@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
-/// <summary>Documents name only what exists.</summary>
+/// <summary>Every path, type and test that the documentation mentions must exist.</summary>
 public sealed class DocumentTests
 {
     private static readonly Regex Code = new("`([^`\n]+)`", RegexOptions.NonBacktracking);
@@ -42,7 +42,7 @@ public sealed class DocumentTests
     }
 
     [Test]
-    public void The_product_speaks_of_itself_alone()
+    public void Sources_and_documents_mention_no_issues_or_workspace_paths()
     {
         var foreign = new Regex(@"/work/|\bissue #?\d+\b|this session\b", RegexOptions.IgnoreCase | RegexOptions.NonBacktracking);
         var offences = SourceTree.Product

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
-/// <summary>The deliberate bugs of <c>scripts/simulation/mutations.sh</c> are for the code as it is.</summary>
+/// <summary>The patches of <c>scripts/simulation/mutations.sh</c> must apply to the current code.</summary>
 public sealed class MutationTests
 {
     private static readonly string Folder = Path.Combine(SourceTree.RootDirectory, "Orchestrator.Tests/Testdata/mutations");

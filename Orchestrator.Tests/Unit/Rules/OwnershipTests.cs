@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
-/// <summary>What the machine's resources are touched by, and by nobody else.</summary>
+/// <summary>Restricts which folders may access system resources.</summary>
 public sealed class OwnershipTests
 {
     private const string Lego = "Manager/Leader/Certificates/Lego";
@@ -27,7 +27,7 @@ public sealed class OwnershipTests
     };
 
     [Test]
-    public void Console_files_environment_processes_and_chance_are_used_by_their_owners_only()
+    public void Console_files_environment_processes_and_randomness_are_used_by_their_owners_only()
     {
         var offences = SourceTree.Product.SelectMany(file => file.Nodes
             .OfType<MemberAccessExpressionSyntax>()

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Orchestrator.Tests.Unit.Rules;
 
-/// <summary>A property of a project that is misspelt is read by nobody, and nothing says so.</summary>
+/// <summary>Guards against misspelt project properties, which MSBuild silently ignores.</summary>
 public sealed class RuntimeSettingsTests
 {
     [Test]

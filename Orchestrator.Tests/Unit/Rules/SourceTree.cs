@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.Harness;
 namespace Orchestrator.Tests.Unit.Rules;
 
 /// <summary>One source file, parsed.</summary>
-/// <param name="Path">from the root of the repository, with slashes</param>
+/// <param name="Path">Relative to the repository root, with forward slashes.</param>
 internal sealed record SourceFile(string Path, string Text, CompilationUnitSyntax Root)
 {
     /// <summary>The folder, <c>Orchestrator/Raft/Log</c>.</summary>
@@ -14,7 +14,7 @@ internal sealed record SourceFile(string Path, string Text, CompilationUnitSynta
 
     public string[] Lines => Text.Split('\n');
 
-    /// <summary>Kept, because walking the trees again for each rule takes seconds.</summary>
+    /// <summary>Cached, because walking the trees again for each rule takes seconds.</summary>
     public SyntaxNode[] Nodes { get; } = [.. Root.DescendantNodes()];
 
     /// <param name="paths">files or folders below <c>Orchestrator</c>, such as <c>Control/Store</c></param>

@@ -9,10 +9,10 @@ namespace Orchestrator.Tests.Unit.Rules;
 public sealed class TidyTests
 {
     private const int LongestLine = 120;
-    private const int MostConstructorParameters = 5;
+    private const int MaxConstructorParameters = 5;
 
     [Test]
-    public void Lines_fit_the_page()
+    public void Lines_have_at_most_120_columns()
     {
         var offences = SourceTree.Product.SelectMany(file => file.Lines
             .Select((line, at) => new { line, at })
@@ -25,14 +25,14 @@ public sealed class TidyTests
     public void Constructors_take_few_parameters()
     {
         var offences = SourceTree.Product.SelectMany(file => file.Nodes
-            .Where(node => ParametersOf(node) is { } parameters && parameters.Parameters.Count > MostConstructorParameters)
+            .Where(node => ParametersOf(node) is { } parameters && parameters.Parameters.Count > MaxConstructorParameters)
             .Where(node => node is not RecordDeclarationSyntax)
             .Select(node => $"{file.Path}: {node.ToString().Split('\n')[0]}"));
         Assert.That(offences, Is.Empty);
     }
 
     [Test]
-    public void Nothing_is_left_for_later_without_an_owner()
+    public void The_product_has_no_todo_markers()
     {
         var mark = new Regex(@"\b(TODO|FIXME|HACK|XXX)\b", RegexOptions.NonBacktracking);
         var offences = SourceTree.Product.Where(file => mark.IsMatch(file.Text)).Select(file => file.Path);

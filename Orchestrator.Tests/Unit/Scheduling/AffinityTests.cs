@@ -3,7 +3,7 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>Five nodes in three zones, two of them with two.</summary>
+/// <summary>Uses five nodes in three zones: a and b in x, c and d in y, e in z.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class AffinityTests
 {
@@ -73,7 +73,7 @@ public sealed class AffinityTests
     }
 
     [Test]
-    public void Classic_carriers_are_understood_and_what_is_no_expression_is_met_nowhere()
+    public void Classic_Swarm_env_and_labels_work_and_an_invalid_affinity_matches_no_node()
     {
         AddCache();
         var byEntry = plane.AddService("entry", 2, spec => spec with
@@ -98,9 +98,9 @@ public sealed class AffinityTests
         Assert.That(plane.Wanted(broken).Single().Status.Error, Does.Contain("affinities not satisfied on 5 nodes"));
     }
 
-    /// <summary>What was met by all until the first was placed sets all others back, and none is forgotten.</summary>
+    /// <summary>All nodes meet the soft self-affinity until the first placement. The others must stay usable.</summary>
     [Test]
-    public void A_wish_for_itself_forgets_no_node_when_it_closes()
+    public void A_soft_self_affinity_keeps_all_nodes_eligible_after_the_first_placement()
     {
         foreach (var gone in new[] { "d", "e" })
             plane.SetNodeState(gone, NodeState.Down);
@@ -115,7 +115,7 @@ public sealed class AffinityTests
     }
 
     [Test]
-    public void What_begins_in_a_zone_begins_on_a_node_that_is_in_one([Range(1, 8)] int number)
+    public void A_zone_self_affinity_starts_on_a_node_with_a_zone([Range(1, 8)] int number)
     {
         foreach (var node in new[] { "a", "b", "c", "d" })
             plane.ChangeNode(node, old => old with { Spec = old.Spec with { Labels = StringMap.Empty } });
@@ -125,7 +125,7 @@ public sealed class AffinityTests
     }
 
     [Test]
-    public void Where_tasks_were_given_up_nobody_has_to_follow()
+    public void Self_affinity_ignores_tasks_on_a_down_node()
     {
         var id = Add("web", 2, "service==self");
         plane.Converge();
@@ -147,9 +147,9 @@ public sealed class AffinityTests
         Assert.That(error, Does.StartWith("affinity ").And.Contains(problem));
     }
 
-    /// <summary>An image may have one in its name.</summary>
+    /// <summary>An image reference may contain an @.</summary>
     [Test]
-    public void An_at_sign_inside_a_value_is_no_place()
+    public void An_at_sign_inside_a_value_is_not_a_topology_key()
     {
         Assert.That(Affinity.TryParse("image==redis@sha256:00", out var affinity, out _));
         Assert.That(affinity!.Topology, Is.Null);

@@ -32,7 +32,7 @@ public sealed class ConstraintTests
     [TestCase("region==US", "region==us", false)]
     [TestCase("region==/a/", "region == /a/", true)]
     [TestCase("kernelversion>=6", "kernelversion >= 6", true)]
-    public void What_is_written_otherwise_may_mean_the_same(string one, string other, bool same) =>
+    public void Equivalent_constraints_have_the_same_normal_form(string one, string other, bool same) =>
         Assert.That(Constraint.MeaningOf(one) == Constraint.MeaningOf(other), Is.EqualTo(same));
 
     [TestCase("node.id==n1ab", true)]
@@ -138,7 +138,7 @@ public sealed class ConstraintTests
     [TestCase("region!=~eu", true, true)]
     [TestCase("region == ~ us", true, true)]
     [TestCase("region==us", true, false)]
-    public void A_tilde_makes_a_wish(string text, bool holds, bool isSoft)
+    public void A_tilde_marks_a_soft_constraint(string text, bool holds, bool isSoft)
     {
         Assert.That((Parse(text).Holds(Node), Parse(text).IsSoft), Is.EqualTo((holds, isSoft)));
         Assert.That(Parse(text).Text, Is.EqualTo(text));
@@ -173,7 +173,7 @@ public sealed class ConstraintTests
     [TestCase("region==/a(/", 12, "Not enough )'s")]
     [TestCase(@"region==/(a)\1/", 9, "backreferences")]
     [TestCase("region==/(?=a)/", 9, "lookarounds")]
-    public void A_bad_expression_is_refused_with_place_and_reason(string text, int position, string why)
+    public void An_invalid_expression_is_rejected_with_position_and_reason(string text, int position, string why)
     {
         Assert.That(Constraint.TryParse(text, out _, out var error), Is.False);
         Assert.That(error, Does.StartWith($"constraint '{text}', at character {position}: ").And.Contains(why));
@@ -195,7 +195,7 @@ public sealed class ConstraintTests
     }
 
     [Test]
-    public void No_text_ends_the_parser([Range(1, 200)] int seed)
+    public void Random_input_does_not_crash_the_constraint_parser([Range(1, 200)] int seed)
     {
         const string letters = "aZ09.=!<>~(),@/*in notexs[]\\";
         var chance = new Random(seed);

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>What the scheduler would do, over the API; nothing of it is written.</summary>
+/// <summary>The read-only API that explains scheduling decisions.</summary>
 [NonParallelizable]
 public sealed class ExplainEndpointTests
 {
@@ -26,21 +26,21 @@ public sealed class ExplainEndpointTests
     public async Task A_service_is_explained_by_its_next_task()
     {
         var web = await host.CreateServiceAsync("web");
-        var told = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
-        Assert.That(((string)told["ServiceID"]!, (int)told["Waiting"]!, told["WaitingSince"]), Is.EqualTo((web.Id.Value, 0, (object?)null)));
-        Assert.That(told["Next"]!["Best"]!.ToJsonString(), Is.EqualTo(
+        var result = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
+        Assert.That(((string)result["ServiceID"]!, (int)result["Waiting"]!, result["WaitingSince"]), Is.EqualTo((web.Id.Value, 0, (object?)null)));
+        Assert.That(result["Next"]!["Best"]!.ToJsonString(), Is.EqualTo(
             $$$"""[{"NodeID":"{{{FakeNode.Id}}}","Name":"manager1","Fits":true,"Score":{"Failures":0,"UnmetWishes":0,"TasksOfService":0,"ReservedPercent":0,"Tasks":0}}]"""));
-        Assert.That(told["Next"]!["Refusals"]!.ToJsonString(), Is.EqualTo(
+        Assert.That(result["Next"]!["Refusals"]!.ToJsonString(), Is.EqualTo(
             """[{"Filter":"ready","Nodes":1,"Summary":"1 node not available for new tasks","Wakes":"a node becomes ready","Shown":[{"NodeID":"node2","Name":"worker2","Fits":false,"Filter":"ready","Detail":"the node\u0027s availability is drain","Remedy":"swarmnet node update --availability active worker2"}]}]"""));
 
         await host.AddTaskAsync(web, 1, TaskState.Pending);
-        told = (await host.GetAsync($"/v1.50/swarmnet/v1/explain/services/{web.Id.Value[..5]}")).Json;
-        Assert.That(((int)told["Waiting"]!, told["WaitingSince"] is not null), Is.EqualTo((1, true)));
+        result = (await host.GetAsync($"/v1.50/swarmnet/v1/explain/services/{web.Id.Value[..5]}")).Json;
+        Assert.That(((int)result["Waiting"]!, result["WaitingSince"] is not null), Is.EqualTo((1, true)));
         Assert.That((await host.GetAsync("/swarmnet/v1/explain/services/no")).Status, Is.EqualTo(404));
     }
 
     [Test]
-    public async Task What_fails_over_and_over_is_told_with_its_last_reason_and_when_it_is_tried_again()
+    public async Task A_crash_loop_is_reported_with_its_last_error_and_next_retry_time()
     {
         var web = await host.CreateServiceAsync("web");
         var failed = await host.AddTaskAsync(web, 1, TaskState.Failed, FakeNode.Id.Value);
@@ -54,12 +54,12 @@ public sealed class ExplainEndpointTests
         }));
         await host.AddTaskAsync(web, 2, TaskState.Running, FakeNode.Id.Value);
 
-        var told = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
-        var one = told["Failing"]!.AsArray().Single()!;
-        Assert.That(((int)told["FailingTasks"]!, (string)one["Name"]!, (string)one["TaskID"]!, (int)one["Times"]!), Is.EqualTo((1, "web.1", failed.Id.Value, 4)));
+        var result = (await host.GetAsync("/swarmnet/v1/explain/services/web")).Json;
+        var one = result["Failing"]!.AsArray().Single()!;
+        Assert.That(((int)result["FailingTasks"]!, (string)one["Name"]!, (string)one["TaskID"]!, (int)one["Times"]!), Is.EqualTo((1, "web.1", failed.Id.Value, 4)));
         Assert.That(((string)one["Node"]!, (string)one["Err"]!, (DateTimeOffset)one["Again"]!), Is.EqualTo(("manager1", "task: non-zero exit (3)", again)));
-        told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{next.Id}")).Json;
-        Assert.That((int)told["Failing"]!["Times"]!, Is.EqualTo(4));
+        result = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{next.Id}")).Json;
+        Assert.That((int)result["Failing"]!["Times"]!, Is.EqualTo(4));
     }
 
     [Test]
@@ -79,18 +79,18 @@ public sealed class ExplainEndpointTests
     }
 
     [Test]
-    public async Task A_task_that_no_other_follows_is_not_wanted_to_run()
+    public async Task A_failed_task_without_restart_has_desired_state_shutdown()
     {
         var answer = await host.PostAsync(
             "/services/create", """{"Name":"once","TaskTemplate":{"ContainerSpec":{"Image":"a"},"RestartPolicy":{"Condition":"none"}}}""");
         Assert.That(answer.Status, Is.EqualTo(201), answer.Body);
         var task = await host.AddTaskAsync(host.State.ServiceNamed("once")!, 1, TaskState.Failed, FakeNode.Id.Value);
-        var told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{task.Id}")).Json;
-        Assert.That(((string)told["DesiredState"]!, (int)told["Failing"]!["Times"]!, told["Failing"]!["Again"]), Is.EqualTo(("shutdown", 1, (object?)null)));
+        var result = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{task.Id}")).Json;
+        Assert.That(((string)result["DesiredState"]!, (int)result["Failing"]!["Times"]!, result["Failing"]!["Again"]), Is.EqualTo(("shutdown", 1, (object?)null)));
     }
 
     [Test]
-    public async Task A_task_that_waits_is_explained_and_one_that_runs_is_judged_without_itself()
+    public async Task A_pending_task_is_explained_and_a_running_one_does_not_conflict_with_itself()
     {
         var answer = await host.PostAsync("/services/create", """
             {"Name":"one","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Placement":{"MaxReplicas":1}},
@@ -101,18 +101,18 @@ public sealed class ExplainEndpointTests
         var runs = await host.AddTaskAsync(one, 1, TaskState.Running, FakeNode.Id.Value);
         var waits = await host.AddTaskAsync(one, 2, TaskState.Pending);
 
-        var told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{runs.Id}")).Json;
-        Assert.That(((string)told["Name"]!, (string)told["State"]!, (bool)told["Node"]!["Fits"]!, told["Next"]), Is.EqualTo(("one.1", "running", true, (object?)null)));
+        var result = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{runs.Id}")).Json;
+        Assert.That(((string)result["Name"]!, (string)result["State"]!, (bool)result["Node"]!["Fits"]!, result["Next"]), Is.EqualTo(("one.1", "running", true, (object?)null)));
 
-        told = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{waits.Id}")).Json;
-        Assert.That(((int)told["Next"]!["Fitting"]!, told["Node"]), Is.EqualTo((0, (object?)null)));
-        Assert.That((string)told["Next"]!["Reason"]!, Is.EqualTo(
+        result = (await host.GetAsync($"/swarmnet/v1/explain/tasks/{waits.Id}")).Json;
+        Assert.That(((int)result["Next"]!["Fitting"]!, result["Node"]), Is.EqualTo((0, (object?)null)));
+        Assert.That((string)result["Next"]!["Reason"]!, Is.EqualTo(
             "no suitable node (host-mode port already in use on 1 node; 1 node not available for new tasks); "
             + "retried when a task ends, or a node becomes ready or changes its labels or attributes"));
     }
 
     [Test]
-    public async Task A_task_goes_by_its_name_too_and_the_wanted_one_of_a_slot_is_meant()
+    public async Task A_task_name_resolves_to_the_current_task_of_its_slot()
     {
         var web = await host.CreateServiceAsync("web-1");
         var wanted = await host.AddTaskAsync(web, 1, TaskState.Running, FakeNode.Id.Value);
@@ -125,7 +125,7 @@ public sealed class ExplainEndpointTests
     }
 
     [Test]
-    public async Task What_waits_says_what_its_last_try_came_to()
+    public async Task A_pending_service_reports_its_last_scheduling_error()
     {
         var web = await host.CreateServiceAsync("web");
         var waits = await host.AddTaskAsync(web, 1, TaskState.Pending);
@@ -134,7 +134,7 @@ public sealed class ExplainEndpointTests
     }
 
     [Test]
-    public async Task A_dry_run_tells_what_would_be_pushed_out()
+    public async Task A_dry_run_reports_the_tasks_it_would_preempt()
     {
         await host.PostAsync("/services/create", Spec("low", 2));
         var low = host.State.ServiceNamed("low")!;
@@ -149,7 +149,7 @@ public sealed class ExplainEndpointTests
     }
 
     [Test]
-    public async Task A_node_tells_what_it_holds_and_what_it_would_take()
+    public async Task A_node_explanation_has_reservations_and_verdicts_for_pending_services()
     {
         await host.PostAsync("/services/create", """
             {"Name":"big","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Resources":{"Reservations":{"MemoryBytes":3221225472}}}}
@@ -159,9 +159,9 @@ public sealed class ExplainEndpointTests
         await host.AddTaskAsync(big, 2, TaskState.Pending);
         await host.AddTaskAsync(await host.CreateServiceAsync("small"), 1, TaskState.Pending);
 
-        var told = (await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json;
-        Assert.That(((int)told["Tasks"]!, (long)told["Reserved"]!["MemoryBytes"]!, (long)told["Capacity"]!["MemoryBytes"]!), Is.EqualTo((1, 3L << 30, 4L << 30)));
-        Assert.That(told["Waiting"]!.AsArray().Select(waiting => ((string)waiting!["Name"]!, (string?)waiting["Verdict"]!["Detail"])), Is.EqualTo(new[]
+        var result = (await host.GetAsync("/swarmnet/v1/explain/nodes/manager1")).Json;
+        Assert.That(((int)result["Tasks"]!, (long)result["Reserved"]!["MemoryBytes"]!, (long)result["Capacity"]!["MemoryBytes"]!), Is.EqualTo((1, 3L << 30, 4L << 30)));
+        Assert.That(result["Waiting"]!.AsArray().Select(waiting => ((string)waiting!["Name"]!, (string?)waiting["Verdict"]!["Detail"])), Is.EqualTo(new[]
         {
             ("big", "requires memory 3GiB, free 1GiB of 4GiB"), ("small", null),
         }));
@@ -192,7 +192,7 @@ public sealed class ExplainEndpointTests
     }
 
     [Test]
-    public async Task A_node_tells_what_it_says_of_networks()
+    public async Task A_node_explanation_has_its_networking_status()
     {
         await NetworksAsync(FakeNode.Id, new NodeNetworking { PublicKey = "key", TakenPorts = ["tcp/80 nginx (812)"] });
         await NetworksAsync(new NodeId("node2"), new NodeNetworking { Error = "networks need nft" });
@@ -203,7 +203,7 @@ public sealed class ExplainEndpointTests
     }
 
     [Test]
-    public async Task A_service_tells_where_its_published_ports_lead_elsewhere()
+    public async Task A_service_explanation_lists_nodes_where_its_published_ports_are_unreachable()
     {
         await NetworksAsync(FakeNode.Id, new NodeNetworking { TakenPorts = ["tcp/80 nginx (812)", "tcp/8080 java (9)", "udp/80 x (1)"] });
         await NetworksAsync(new NodeId("node2"), new NodeNetworking { Error = "networks need nft" });
@@ -246,12 +246,12 @@ public sealed class ExplainEndpointTests
 
     [TestCase("ingress", "host", "as an ingress port")]
     [TestCase("host", "ingress", "as a host-published port")]
-    public async Task A_port_of_every_node_is_no_other_services_port_of_single_nodes(string has, string wants, string told)
+    public async Task Ingress_and_host_ports_of_different_services_conflict(string has, string wants, string result)
     {
         Assert.That((await host.PostAsync("/services/create", Published("web", has, 8080))).Status, Is.EqualTo(201));
         var dry = await host.PostAsync("/swarmnet/v1/explain/services", Published("api", wants, 8080));
         Assert.That((dry.Status, dry.Message), Is.EqualTo((400,
-            $"port '8080' is already in use by service 'web' ({host.State.ServiceNamed("web")!.Id}) {told}")));
+            $"port '8080' is already in use by service 'web' ({host.State.ServiceNamed("web")!.Id}) {result}")));
     }
 
     [Test]
@@ -270,7 +270,7 @@ public sealed class ExplainEndpointTests
         TestContext.Out.WriteLine(watch.Elapsed);
     }
 
-    /// <summary>As the node's agent would write it.</summary>
+    /// <summary>Sets the node's networking status, as its agent would.</summary>
     private async Task NetworksAsync(NodeId id, NodeNetworking networking)
     {
         var node = host.State.Node(id)!;

@@ -2,10 +2,10 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>explain and create --dry-run as a user types them.</summary>
+/// <summary>The explain and create --dry-run CLI commands.</summary>
 public sealed class ExplainTests
 {
-    /// <summary>Of the clock of <see cref="CliRun"/>, which then runs fast: ages are told in hours.</summary>
+    /// <summary>Start time of the <see cref="CliRun"/> clock. That clock runs fast, so tests use hours.</summary>
     private static readonly DateTimeOffset Start = new(2026, 11, 20, 18, 0, 0, TimeSpan.Zero);
 
     private const string Refused = """
@@ -23,7 +23,7 @@ public sealed class ExplainTests
         """;
 
     [Test]
-    public async Task What_fits_nowhere_shows_five_nodes_of_each_filter_and_what_would_help()
+    public async Task An_unschedulable_service_shows_five_nodes_per_filter_with_remedies()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/explain/services/db",
             $$"""{"ServiceID":"s","Name":"db","Waiting":2,"WaitingSince":"{{Start.AddHours(-5):O}}","Err":"waits for web.1 to stop","Next":{{Refused}} }""");
@@ -45,7 +45,7 @@ public sealed class ExplainTests
     }
 
     [Test]
-    public async Task What_fits_shows_the_parts_of_the_score_that_differ_from_nothing()
+    public async Task A_schedulable_service_shows_the_non_zero_score_components()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /swarmnet/v1/explain/services/web", $$"""{"ServiceID":"s","Name":"web","Next":{{Fits}} }""");
@@ -64,7 +64,7 @@ public sealed class ExplainTests
     }
 
     [Test]
-    public async Task What_fails_comes_first_with_its_reason_and_what_follows()
+    public async Task Failing_tasks_are_listed_first_with_error_and_next_step()
     {
         var failing = $$"""
             [{"TaskID":"t7","Name":"web.2","State":"ready","Times":4,"Since":"{{Start.AddHours(-3):O}}","Node":"host1","Err":"task: non-zero exit (3)","Again":"{{Start.AddHours(5):O}}"},
@@ -95,7 +95,7 @@ public sealed class ExplainTests
     }
 
     [Test]
-    public async Task A_name_that_does_not_exist_brings_the_nearest()
+    public async Task Explaining_an_unknown_service_suggests_the_closest_name()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services", """[{"ID":"1","Spec":{"Name":"web"}}]""");
         var outcome = await CliRun.RunAsync(daemon, "explain", "service", "wep");
@@ -103,7 +103,7 @@ public sealed class ExplainTests
     }
 
     [Test]
-    public async Task A_task_says_where_it_is_or_why_it_waits()
+    public async Task Explain_task_prints_its_node_or_why_it_is_pending()
     {
         var since = Start.AddHours(-3).ToString("O");
         await using var daemon = (await FakeDaemon.StartAsync())
@@ -131,7 +131,7 @@ public sealed class ExplainTests
     }
 
     [Test]
-    public async Task A_node_says_what_it_holds_and_what_it_would_take()
+    public async Task Explain_node_prints_reservations_and_pending_services()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/explain/nodes/host1", $$"""
             {"NodeID":"n1","Name":"host1","State":"ready","Availability":"active","Tasks":2,
@@ -156,7 +156,7 @@ public sealed class ExplainTests
     }
 
     [Test]
-    public async Task What_nodes_say_of_networks_is_told()
+    public async Task Explain_prints_the_networking_status_of_nodes()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /swarmnet/v1/explain/services/web", $$"""

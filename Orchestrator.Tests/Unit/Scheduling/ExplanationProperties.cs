@@ -4,10 +4,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>What is explained is what is decided, for clusters that chance made.</summary>
+/// <summary>Explanations agree with the scheduler's decisions on randomly generated clusters.</summary>
 public sealed class ExplanationProperties
 {
-    /// <summary>Each waiting group alone, after every task that the one before it was given.</summary>
+    /// <summary>Checks each group of pending tasks in isolation.</summary>
     [Test]
     public void An_explanation_agrees_with_the_decision([Seeds(200)] int seed)
     {
@@ -18,9 +18,9 @@ public sealed class ExplanationProperties
     }
 
     [Test]
-    public void Every_task_of_a_group_goes_to_the_first_of_the_explanation_before_it([Seeds(100)] int seed)
+    public void Each_task_of_a_group_is_placed_on_a_top_ranked_node_of_its_explanation([Seeds(100)] int seed)
     {
-        var cluster = new GeneratedCluster(seed) { CanDraw = false };
+        var cluster = new GeneratedCluster(seed) { UsesRandom = false };
         for (var round = 0; round < 3; round++)
         {
             var id = cluster.AddServiceAlone();
@@ -33,7 +33,7 @@ public sealed class ExplanationProperties
         }
     }
 
-    /// <returns>null when the task that is next fits nowhere</returns>
+    /// <returns>Null if no task is pending or the next task fits on no node.</returns>
     private static Placed? Check(GeneratedCluster cluster, StateSnapshot state, ServiceRevision revision)
     {
         if (!state.HasUnplacedTasks)
@@ -61,7 +61,7 @@ public sealed class ExplanationProperties
         return null;
     }
 
-    /// <summary>The state as if nothing else waited.</summary>
+    /// <summary>The state without the pending tasks of other groups.</summary>
     private static StateSnapshot Alone(StateSnapshot state, WaitingTasks group)
     {
         var others = state.UnplacedTasks

@@ -3,7 +3,7 @@ using Orchestrator.Control.Scheduling.Explaining;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>Explanations as stories print them.</summary>
+/// <summary>Formats explanations for the golden scenario files.</summary>
 internal static class ExplanationText
 {
     public static string Of(Explanation explanation)

@@ -10,7 +10,7 @@ using Orchestrator.Tests.Unit.Simulation;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>Nodes and services that chance made, and an oracle that knows the filters in the plainest words.</summary>
+/// <summary>Random nodes and services, with a naive implementation of the scheduler's filters as the oracle.</summary>
 internal sealed class GeneratedCluster
 {
     private const string Affinities = "swarmnet.affinities";
@@ -20,7 +20,7 @@ internal sealed class GeneratedCluster
     private readonly bool _withUsage;
     private int _names;
 
-    /// <param name="withUsage">most services have the usage strategy</param>
+    /// <param name="withUsage">Gives most services the usage strategy.</param>
     public GeneratedCluster(int seed, bool withUsage = false)
     {
         _withUsage = withUsage;
@@ -33,7 +33,7 @@ internal sealed class GeneratedCluster
         Reconcile();
     }
 
-    /// <summary>The nodes are as full as the services of some rounds make them.</summary>
+    /// <summary>Yields increasingly full states: each round adds a service.</summary>
     public IEnumerable<StateSnapshot> Crowded()
     {
         for (var round = 0; round < 5; round++)
@@ -48,21 +48,21 @@ internal sealed class GeneratedCluster
 
     public ControlPlane Plane { get; }
 
-    /// <summary>Services may have the strategy random, whose draws depend on how many are decided upon together.</summary>
-    public bool CanDraw { get; init; } = true;
+    /// <summary>Allows the random strategy, whose result depends on how many tasks are scheduled together.</summary>
+    public bool UsesRandom { get; init; } = true;
 
-    /// <summary>Services matter more or less, and some push others out.</summary>
+    /// <summary>Gives services random priorities, and lets some preempt others.</summary>
     public bool HasPriorities { get; init; }
 
-    /// <summary>Some tasks join networks, of which one is small and one encrypted, or publish ports.</summary>
+    /// <summary>Some tasks publish ports or join networks, including a small one and an encrypted one.</summary>
     public bool HasNetworks { get; init; }
 
     public DateTimeOffset Now => Plane.Now;
 
-    /// <summary>The task came with the last decision: what it was allowed then may not be so any more.</summary>
+    /// <summary>True if the latest round placed the task. Older placements may no longer pass the filters.</summary>
     public bool IsNew(ServiceTask task) => !_seen.Contains(task.Key);
 
-    /// <summary>States in which nothing is left to decide.</summary>
+    /// <summary>Yields states after scheduling has settled.</summary>
     public IEnumerable<StateSnapshot> Live()
     {
         for (var round = 0; round < 4; round++)
@@ -74,7 +74,7 @@ internal sealed class GeneratedCluster
         }
     }
 
-    /// <summary>States in which something waits.</summary>
+    /// <summary>Yields states before scheduling, with pending tasks.</summary>
     public IEnumerable<StateSnapshot> Decisions()
     {
         for (var round = 0; round < 6; round++)
@@ -86,7 +86,7 @@ internal sealed class GeneratedCluster
         }
     }
 
-    /// <summary>Nothing else waits.</summary>
+    /// <summary>Adds a service and deletes all other pending tasks.</summary>
     public ServiceId AddServiceAlone()
     {
         Plane.Settle();
@@ -97,7 +97,7 @@ internal sealed class GeneratedCluster
         return id;
     }
 
-    /// <summary>Where the waiting tasks go when each is decided upon by itself.</summary>
+    /// <summary>Schedules the pending tasks one at a time and returns their nodes.</summary>
     public List<string> PlaceOneByOne()
     {
         var nodes = new List<string>();
@@ -115,7 +115,7 @@ internal sealed class GeneratedCluster
     public string Describe(ServiceId id) => $"{Plane.State.Service(id)!.Spec.Labels.GetValueOrDefault(Affinities)} "
         + $"{Plane.State.Service(id)!.Spec.Template.Placement}";
 
-    /// <summary>Everything but the state of the node, which may change behind a task that runs, and its room.</summary>
+    /// <summary>All filters except free resources and the node state, which can change under a running task.</summary>
     public static bool MayRun(StateSnapshot state, ServiceTask task, Node node) => MayRun(state, task, node, _ => false);
 
     private static bool MayRun(StateSnapshot state, ServiceTask task, Node node, Func<ServiceTask, bool> isGone)
@@ -134,7 +134,7 @@ internal sealed class GeneratedCluster
 
     public static bool Fits(StateSnapshot state, ServiceTask task, Node node) => Fits(state, task, node, _ => false);
 
-    /// <param name="isGone">tasks of other services that are looked away from</param>
+    /// <param name="isGone">Selects tasks of other services to treat as removed.</param>
     public static bool Fits(StateSnapshot state, ServiceTask task, Node node, Func<ServiceTask, bool> isGone)
     {
         var spec = state.SpecOf(task);
@@ -152,7 +152,7 @@ internal sealed class GeneratedCluster
             && MayRun(state, task, node, isGone);
     }
 
-    /// <summary>The node can carry what the task joins, an address is free there, and nobody could read along.</summary>
+    /// <summary>The node supports the task's networks, an address is free, and required encryption works.</summary>
     private static bool MayJoin(StateSnapshot state, ServiceSpec spec, Node node)
     {
         var networks = spec.Template.Networks.Select(joined => state.Network(new NetworkId(joined.Network))).OfType<SwarmNetwork>()
@@ -170,22 +170,22 @@ internal sealed class GeneratedCluster
         "service!=self @ node.labels.zone" => state.Nodes.Values
             .Where(other => other.Spec.Labels["zone"] == node.Spec.Labels["zone"])
             .Sum(near => TasksOn(state, near, other => other.ServiceId == task.ServiceId && other.Id != task.Id)) == 0,
-        _ => true, // a wish
+        _ => true, // A soft affinity.
     };
 
     private static int TasksOn(StateSnapshot state, Node node, Func<ServiceTask, bool> which) =>
         state.TasksOn(node.Id).Values.Count(task => task.Status.State.HoldsResources() && which(task));
 
-    /// <summary>Fewer share it already than come on each when all are there; or all are there.</summary>
+    /// <summary>The shared task has less than its even share of dependents, or its service is fully placed.</summary>
     private static bool HasRoomFor(StateSnapshot state, ServiceTask task, ServiceTask shared)
     {
         if (!state.Tasks.Values.Any(other => other.ServiceId == shared.ServiceId && state.IsUnplaced(other)))
             return true;
         var (sharers, others) = (state.Service(task.ServiceId)!.Spec.Mode.Replicas, state.Service(shared.ServiceId)!.Spec.Mode.Replicas);
-        var most = Math.Max(1, (sharers + Math.Max(others, 1) - 1) / Math.Max(others, 1));
+        var limit = Math.Max(1, (sharers + Math.Max(others, 1) - 1) / Math.Max(others, 1));
         return (ulong)state.Tasks.Values.Count(other => other.ServiceId == task.ServiceId && other.Revision == task.Revision && other.Id != task.Id
             && IsWanted(other) && other.Eviction is null && other.Status.State.HoldsResources()
-            && other.Grant?.Shared.Any(each => each.TaskId == shared.Id) == true) < most;
+            && other.Grant?.Shared.Any(each => each.TaskId == shared.Id) == true) < limit;
     }
 
     private static bool IsWanted(ServiceTask task) => task.Desired <= TaskState.Running && task.Eviction is null or { Gentle: true };
@@ -242,7 +242,7 @@ internal sealed class GeneratedCluster
         };
     }
 
-    /// <summary>Nodes learn of networks, and unlearn it; what a service has may be free again.</summary>
+    /// <summary>Randomly changes the networking support of nodes, and may delete a service to free resources.</summary>
     private void DisturbNetworks()
     {
         if (Plane.State.Cluster is null)
@@ -275,7 +275,7 @@ internal sealed class GeneratedCluster
             "service!=self", "service!=self @ node.labels.zone", "service==~self", "service!=~self @ node.labels.zone",
             "service==~self @ node.labels.zone", "service==~/service0[0-5]/", "service!=~/service0[0-5]/ @ node.labels.zone",
         ];
-        var labels = StringMap.Empty.Add("swarmnet.strategy", new[] { "spread", "spread", "binpack", "random" }[_random.Next(CanDraw ? 4 : 3)]);
+        var labels = StringMap.Empty.Add("swarmnet.strategy", new[] { "spread", "spread", "binpack", "random" }[_random.Next(UsesRandom ? 4 : 3)]);
         if (_withUsage && _random.Next(3) > 0)
             labels = labels.SetItem("swarmnet.strategy", "usage");
         if (_random.Next(5) == 0)

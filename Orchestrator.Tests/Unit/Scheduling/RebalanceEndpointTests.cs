@@ -51,7 +51,7 @@ public sealed class RebalanceEndpointTests
     }
 
     [Test]
-    public async Task What_changes_meanwhile_is_decided_again()
+    public async Task A_concurrent_change_causes_the_rebalance_to_be_planned_again()
     {
         _host.Proposer.Meanwhile = () =>
         {

@@ -12,7 +12,7 @@ public sealed class RebalanceTests
         """;
 
     [Test]
-    public async Task Moves_are_a_table_and_the_rest_is_said_beside_it()
+    public async Task Moves_are_printed_as_a_table_and_notes_go_to_stderr()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On(Path, Answer);
         var run = await CliRun.RunAsync(daemon, "rebalance", "--max-moves", "3", "web", "db");
@@ -32,7 +32,7 @@ public sealed class RebalanceTests
     }
 
     [Test]
-    public async Task A_dry_run_is_asked_for_and_said()
+    public async Task A_rebalance_dry_run_is_requested_and_reported()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On(Path, Answer);
         var run = await CliRun.RunAsync(daemon, "rebalance", "--dry-run");
@@ -51,7 +51,7 @@ public sealed class RebalanceTests
     }
 
     [Test]
-    public async Task A_number_that_is_none_is_refused_before_anything_is_sent()
+    public async Task A_non_numeric_max_moves_is_rejected_before_anything_is_sent()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         var run = await CliRun.RunAsync(daemon, "rebalance", "--max-moves", "many");

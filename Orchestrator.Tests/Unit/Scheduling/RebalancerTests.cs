@@ -3,11 +3,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>What holds for any cluster that tasks are moved in. What is moved and why is told by stories.</summary>
+/// <summary>Invariants of rebalancing. The golden scenario files cover specific moves and their reasons.</summary>
 public sealed class RebalancerTests
 {
     [Test]
-    public void Moves_come_to_an_end_violate_no_filter_and_lose_no_task([Seeds(150)] int seed)
+    public void Planned_moves_converge_violate_no_filter_and_lose_no_task([Seeds(150)] int seed)
     {
         var cluster = new GeneratedCluster(seed);
         foreach (var _ in cluster.Live())
@@ -28,11 +28,11 @@ public sealed class RebalancerTests
         }
     }
 
-    /// <summary>By replacements that the scheduler places, with the old tasks running beside them.</summary>
+    /// <summary>Executes the moves: the scheduler places replacements while the old tasks still run.</summary>
     [Test]
-    public void Moves_that_are_made_come_to_an_end_too([Seeds(100)] int seed)
+    public void Executed_moves_converge([Seeds(100)] int seed)
     {
-        var cluster = new GeneratedCluster(seed) { CanDraw = false };
+        var cluster = new GeneratedCluster(seed) { UsesRandom = false };
         foreach (var _ in cluster.Live())
         {
             var plane = cluster.Plane;

@@ -16,7 +16,7 @@ public sealed class RebalancingControllerTests
     public RebalancingControllerTests() => plane.AddNode("a");
 
     [Test]
-    public void It_waits_until_no_node_has_changed_for_half_a_minute()
+    public void Rebalancing_waits_until_no_node_has_changed_for_30_seconds()
     {
         AddService("web", 4);
         plane.Converge();
@@ -33,19 +33,19 @@ public sealed class RebalancingControllerTests
     }
 
     [Test]
-    public void A_budget_of_moves_at_a_time_until_nothing_is_left()
+    public void Moves_run_in_limited_batches_until_the_service_is_balanced()
     {
         var web = AddService("web", 20, parallelism: 0);
         plane.Converge();
         plane.AddNode("b");
         plane.Advance(Settling);
-        Make(Decide());
+        Commit(Decide());
         Assert.That(Moving(web), Is.EqualTo(5));
         Assert.That(Decide().Parts, Is.Empty, "the budget is spent");
         for (var round = 0; round < 2; round++)
         {
             plane.Converge();
-            Make(Decide());
+            Commit(Decide());
         }
         plane.Converge();
         Assert.That((On(web, "a"), On(web, "b")), Is.EqualTo((10, 10)));
@@ -64,7 +64,7 @@ public sealed class RebalancingControllerTests
         var decision = Decide();
         Assert.That(decision.Parts.Sum(part => part.Changes.Count(change => change.Kind == ChangeKind.Put)), Is.EqualTo(5));
         Assert.That(decision.Parts, Has.Length.EqualTo(2), "each service by itself");
-        Make(decision);
+        Commit(decision);
     }
 
     [Test]
@@ -80,7 +80,7 @@ public sealed class RebalancingControllerTests
     }
 
     [Test]
-    public void What_is_not_at_rest_is_looked_at_again()
+    public void A_service_that_has_not_converged_is_checked_again_later()
     {
         AddService("web", 4);
         plane.AddNode("b");
@@ -100,7 +100,7 @@ public sealed class RebalancingControllerTests
     }
 
     [Test]
-    public void A_decision_that_was_overtaken_moves_nothing()
+    public void A_stale_decision_moves_nothing()
     {
         var web = AddService("web", 4);
         plane.Converge();
@@ -112,20 +112,20 @@ public sealed class RebalancingControllerTests
     }
 
     [Test]
-    public void It_looks_when_nodes_change_and_when_moves_are_done()
+    public void Node_changes_and_finished_moves_trigger_rebalancing()
     {
         var web = AddService("web", 4);
         plane.Converge();
-        Assert.That(Looks(() => plane.AddNode("b")), Is.True);
-        Assert.That(Looks(() => plane.SetNodeState("b", NodeState.Down)), Is.True);
-        Assert.That(Looks(() => plane.ChangeNode("b", node => node with { Description = new() })), Is.False);
+        Assert.That(Triggers(() => plane.AddNode("b")), Is.True);
+        Assert.That(Triggers(() => plane.SetNodeState("b", NodeState.Down)), Is.True);
+        Assert.That(Triggers(() => plane.ChangeNode("b", node => node with { Description = new() })), Is.False);
         plane.SetNodeState("b", NodeState.Ready);
         plane.Advance(Settling);
-        Assert.That(Looks(() => Make(Decide())), Is.False);
-        Assert.That(Looks(() => plane.Settle()), Is.False);
-        Assert.That(Looks(plane.Converge), Is.True);
-        Assert.That(Looks(() => plane.Report(plane.Running(web)[0], TaskState.Failed)), Is.False);
-        Assert.That(Looks(() => plane.UpdateService(web, spec => spec, template: false)), Is.True);
+        Assert.That(Triggers(() => Commit(Decide())), Is.False);
+        Assert.That(Triggers(() => plane.Settle()), Is.False);
+        Assert.That(Triggers(plane.Converge), Is.True);
+        Assert.That(Triggers(() => plane.Report(plane.Running(web)[0], TaskState.Failed)), Is.False);
+        Assert.That(Triggers(() => plane.UpdateService(web, spec => spec, template: false)), Is.True);
     }
 
     private ServiceId AddService(string name, int replicas, ulong parallelism = 1) => plane.AddService(
@@ -138,7 +138,7 @@ public sealed class RebalancingControllerTests
     private ControllerDecision Decide() =>
         controller.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "all");
 
-    private void Make(ControllerDecision decision)
+    private void Commit(ControllerDecision decision)
     {
         foreach (var part in decision.Parts)
             Assert.That(plane.Propose(part).Refusal, Is.Null);
@@ -148,7 +148,7 @@ public sealed class RebalancingControllerTests
 
     private int On(ServiceId id, string node) => plane.Running(id).Count(task => task.NodeId == new NodeId(node));
 
-    private bool Looks(Action change)
+    private bool Triggers(Action change)
     {
         var before = plane.State;
         change();

@@ -2,13 +2,13 @@ using Orchestrator.Control.Scheduling;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>What holds for any cluster, on some hundred that chance made.</summary>
+/// <summary>Scheduler invariants, checked on randomly generated clusters.</summary>
 public sealed class SchedulerProperties
 {
     private const int Seeds = 150;
 
     [Test]
-    public void No_filter_is_violated_and_what_waits_fits_nowhere([Seeds(Seeds)] int seed)
+    public void No_filter_is_violated_and_pending_tasks_fit_on_no_node([Seeds(Seeds)] int seed)
     {
         var cluster = new GeneratedCluster(seed);
         foreach (var state in cluster.Live())
@@ -29,24 +29,24 @@ public sealed class SchedulerProperties
         }
     }
 
-    /// <summary>What a scheduler keeps between two decisions only saves work.</summary>
+    /// <summary>The scheduler's cache is only an optimization.</summary>
     [Test]
-    public void A_scheduler_that_remembers_decides_as_one_that_does_not([Seeds(Seeds)] int seed)
+    public void A_scheduler_with_a_warm_cache_decides_like_a_new_one([Seeds(Seeds)] int seed)
     {
-        var remembering = new Scheduler();
+        var cached = new Scheduler();
         var cluster = new GeneratedCluster(seed);
         foreach (var state in cluster.Decisions())
         {
             var fresh = Text(new Scheduler().Decide(state, cluster.Now, 1));
-            Assert.That(Text(remembering.Decide(state, cluster.Now, 1)), Is.EqualTo(fresh));
+            Assert.That(Text(cached.Decide(state, cluster.Now, 1)), Is.EqualTo(fresh));
         }
     }
 
-    /// <summary>One waiting service at a time: what a group knows of itself is what the state would say.</summary>
+    /// <summary>Uses one pending service at a time. Bookkeeping within a batch must match the stored state.</summary>
     [Test]
     public void A_group_is_placed_as_its_tasks_one_by_one([Seeds(250)] int seed)
     {
-        var cluster = new GeneratedCluster(seed) { CanDraw = false };
+        var cluster = new GeneratedCluster(seed) { UsesRandom = false };
         for (var round = 0; round < 4; round++)
         {
             var id = cluster.AddServiceAlone();
@@ -74,7 +74,7 @@ public sealed class SchedulerProperties
     }
 
     [Test]
-    public void Branches_differ_by_at_most_one_and_so_do_those_below([Range(1, 40)] int seed)
+    public void Spread_over_zones_and_racks_differs_by_at_most_one([Range(1, 40)] int seed)
     {
         var random = new Random(seed);
         var plane = new ControlPlane(seed);
@@ -97,7 +97,7 @@ public sealed class SchedulerProperties
         Assert.That(plane.Wanted(id).Count(task => task.NodeId is null), Is.Zero);
     }
 
-    /// <summary>Equal nodes; tasks of one size each service: first fit with the larger ones first as the measure.</summary>
+    /// <summary>Compares with first-fit decreasing, on equal nodes and with one task size per service.</summary>
     [Test]
     public void Binpack_uses_no_more_nodes_than_first_fit([Seeds(100)] int seed)
     {
@@ -126,10 +126,10 @@ public sealed class SchedulerProperties
     }
 
     [Test]
-    public void Another_node_never_makes_less_fit([Seeds(200)] int seed)
+    public void Adding_a_node_never_reduces_the_number_of_placed_tasks([Seeds(200)] int seed)
     {
         var cluster = new GeneratedCluster(seed);
-        cluster.AddServiceAlone(); // of several groups one could take from another what the new node has drawn it away from
+        cluster.AddServiceAlone(); // With several groups, a new node could shift one onto resources that another needs.
         var before = new Scheduler().Decide(cluster.Plane.State, cluster.Now, 1);
         cluster.Plane.AddNode("zz", node => node with { Description = node.Description with { Resources = new() } });
         cluster.Plane.AddNode("zy");

@@ -45,7 +45,7 @@ public sealed class SchedulerTests
     }
 
     [Test]
-    public void A_task_waits_since_it_was_made_whatever_the_reason_becomes()
+    public void A_pending_task_keeps_its_timestamp_when_the_reason_changes()
     {
         var id = plane.AddService("web", 1);
         plane.Settle();
@@ -198,9 +198,9 @@ public sealed class SchedulerTests
         Assert.That(Nodes(), Is.EqualTo(first));
     }
 
-    /// <summary>What is asked for makes no difference only when it is the same, however it is written.</summary>
+    /// <summary>Different requirements must not share a cache key, even if their text looks the same.</summary>
     [Test]
-    public void Services_that_ask_for_different_things_are_not_taken_for_alike()
+    public void Services_with_different_requirements_are_not_treated_as_equivalent()
     {
         foreach (var name in new[] { "a", "b" })
             plane.AddNode(name, node => node with
@@ -256,7 +256,7 @@ public sealed class SchedulerTests
 
     [TestCase("spread")]
     [TestCase("random")]
-    public void Wishes_that_cannot_be_met_are_dropped_one_by_one(string strategy)
+    public void Unsatisfiable_soft_constraints_are_dropped_one_by_one(string strategy)
     {
         foreach (var (name, zone, disk) in new[] { ("a", "eu", "hdd"), ("b", "us", "ssd"), ("c", "us", "hdd") })
             plane.AddNode(name, node => node with
@@ -279,7 +279,7 @@ public sealed class SchedulerTests
         Assert.That(Used("node.labels.zone==~asia"), Is.EqualTo(new[] { "a", "b", "c" }));
     }
 
-    /// <summary>Waiting tasks of the revision that failed, free to go anywhere.</summary>
+    /// <summary>Adds pending tasks of the failed revision and removes its placement constraints.</summary>
     private Control.Store.StateSnapshot WithWaiting(ServiceId id, int count)
     {
         var revision = plane.State.Revision(id, 1)!;

@@ -30,8 +30,8 @@ public sealed class SchedulingControllerTests
     }
 
     [Test]
-    public void What_cannot_help_a_waiting_task_does_not_make_the_scheduler_look() => Assert.That(
-        Looks(() =>
+    public void An_irrelevant_change_does_not_trigger_scheduling() => Assert.That(
+        Triggers(() =>
         {
             var running = plane.Running(service)[0];
             plane.Apply(Change.Update(running with { Status = running.Status with { Message = "still running" } }));
@@ -40,24 +40,24 @@ public sealed class SchedulingControllerTests
         Is.False);
 
     [Test]
-    public void Room_that_is_set_free_makes_it_look() =>
-        Assert.That(Looks(() => plane.Report(plane.Running(service)[0], TaskState.Failed)), Is.True);
+    public void Freed_resources_trigger_scheduling() =>
+        Assert.That(Triggers(() => plane.Report(plane.Running(service)[0], TaskState.Failed)), Is.True);
 
     [Test]
-    public void A_new_node_makes_it_look() => Assert.That(Looks(() => plane.AddNode("b")), Is.True);
+    public void A_new_node_triggers_scheduling() => Assert.That(Triggers(() => plane.AddNode("b")), Is.True);
 
     [Test]
-    public void A_new_task_makes_it_look() => Assert.That(
-        Looks(() =>
+    public void A_new_task_triggers_scheduling() => Assert.That(
+        Triggers(() =>
         {
             var waiting = plane.State.UnplacedTasks.First();
             plane.Apply(Change.Create(waiting with { Id = new TaskId("new"), Meta = new ObjectMeta() }));
         }),
         Is.True);
 
-    /// <summary>The one that wants to be near is looked at first, being older, and again when the other is there.</summary>
+    /// <summary>The older follower is scheduled first, and is retried once its affinity target exists.</summary>
     [Test]
-    public void What_others_want_to_be_near_to_makes_it_look_once_it_is_placed_or_named()
+    public void Placing_or_labelling_an_affinity_target_triggers_scheduling()
     {
         plane.AddNode("b");
         var follower = plane.AddService("follower", 1, spec => spec with
@@ -68,17 +68,16 @@ public sealed class SchedulingControllerTests
         plane.Advance(TimeSpan.FromSeconds(1));
         var id = plane.AddService("leader", 1);
         plane.Apply([.. ServiceReconciler.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), id).Changes]);
-        Assert.That(Looks(Schedule), Is.True);
+        Assert.That(Triggers(Schedule), Is.True);
         Assert.That(plane.Wanted(follower).Single().NodeId, Is.Null, "it is not labelled yet");
-        Assert.That(Looks(() => plane.UpdateService(
+        Assert.That(Triggers(() => plane.UpdateService(
             id, spec => spec with { Labels = StringMap.Empty.Add("com.example.tier", "front") }, template: false)), Is.True);
         Schedule();
         Assert.That(plane.Wanted(follower).Single().NodeId, Is.EqualTo(plane.Wanted(id).Single().NodeId));
     }
 
-    /// <summary>What another task was to get, and did not, is there for those that were refused.</summary>
     [Test]
-    public void Room_of_an_assignment_that_was_refused_is_given_to_who_waits()
+    public void Resources_of_a_rejected_assignment_go_to_a_pending_task()
     {
         plane.AddNode("b", node => node with { Spec = node.Spec with { Labels = StringMap.Empty.Add("b", "1") } });
         ServiceId[] ids = [.. new[] { "first", "second" }.Select(name =>
@@ -106,7 +105,7 @@ public sealed class SchedulingControllerTests
     }
 
     [Test]
-    public void Deciding_when_nothing_needs_to_be_tried_decides_nothing()
+    public void A_second_run_without_changes_proposes_nothing()
     {
         var controller = new SchedulingController();
         foreach (var part in controller.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "pending").Parts)
@@ -116,7 +115,7 @@ public sealed class SchedulingControllerTests
     }
 
     [Test]
-    public void A_node_that_went_and_came_back_around_a_decision_makes_it_look()
+    public void A_node_that_flaps_around_a_decision_triggers_scheduling()
     {
         plane.AddNode("b");
         var seen = plane.State;
@@ -137,10 +136,10 @@ public sealed class SchedulingControllerTests
             Assert.That(plane.Propose(part).Refusal, Is.Null);
     }
 
-    private bool Looks(Action change)
+    private bool Triggers(Action change)
     {
         var controller = new SchedulingController();
-        controller.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "pending"); // it knows what waits for what
+        controller.Decide(new ReconcileContext(plane.State, plane.Now, plane.Ids), "pending"); // Records the blockers.
         var before = plane.State;
         change();
         var watch = plane.Store.WatchAsync(before.Index, CancellationToken.None).GetAsyncEnumerator();

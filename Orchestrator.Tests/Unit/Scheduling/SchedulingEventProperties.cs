@@ -5,11 +5,11 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>What waits is tried again when something that refused it changed, and nothing is forgotten by that.</summary>
+/// <summary>Pending tasks are retried only after relevant changes. No schedulable task may be missed.</summary>
 public sealed class SchedulingEventProperties
 {
     [Test]
-    public void Whatever_fits_is_placed_though_only_some_changes_count([Seeds(200)] int seed)
+    public void Every_schedulable_task_is_placed_although_events_are_filtered([Seeds(200)] int seed)
     {
         var cluster = new GeneratedCluster(seed) { HasPriorities = seed % 2 == 0, HasNetworks = seed % 4 >= 2 };
         var driver = new Driver(cluster);
@@ -31,7 +31,7 @@ public sealed class SchedulingEventProperties
         }
     }
 
-    /// <summary>Controllers, told of changes as their loops would be.</summary>
+    /// <summary>Feeds state changes to the controllers, as their loops would.</summary>
     private sealed class Driver(GeneratedCluster cluster)
     {
         private readonly SchedulingController _scheduling = new();
@@ -47,9 +47,9 @@ public sealed class SchedulingEventProperties
                 cluster.Plane.RunAgents();
                 var (change, last) = NextChange();
                 foreach (var key in _dependencies.KeysOf(change, last).ToArray())
-                    Make(_dependencies.Decide(Context, key));
+                    Commit(_dependencies.Decide(Context, key));
                 if (_scheduling.KeysOf(change, last).Any())
-                    Make(_scheduling.Decide(Context, ""));
+                    Commit(_scheduling.Decide(Context, ""));
                 if (cluster.Plane.State.Index == before)
                     return;
             }
@@ -58,7 +58,7 @@ public sealed class SchedulingEventProperties
 
         private ReconcileContext Context => new(cluster.Plane.State, cluster.Now, cluster.Plane.Ids);
 
-        private void Make(ControllerDecision decision)
+        private void Commit(ControllerDecision decision)
         {
             foreach (var part in decision.Parts)
                 Assert.That(cluster.Plane.Propose(part).Refusal, Is.Null);

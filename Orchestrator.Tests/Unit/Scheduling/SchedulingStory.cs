@@ -12,28 +12,28 @@ using Orchestrator.Tests.Unit.Builders;
 namespace Orchestrator.Tests.Unit.Scheduling;
 
 /// <summary>
-/// Prose, commands behind <c>&gt;</c>, and below each what came of it. Each pair of a command is one setting; quotes keep spaces.
+/// Runs a scenario. Commands follow <c>&gt;</c>, with their output below. Settings are key=value; quotes keep spaces.
 /// <list type="bullet">
 /// <item><c>node NAME cpu=4 memory=4096 label.zone=a …</c> adds a node or changes it; memory in MiB</item>
 /// <item><c>service NAME REPLICAS constraint=… affinity=… spread=… port=80/udp …</c></item>
-/// <item><c>check NAME constraint=… …</c>: what the API says of such a service</item>
+/// <item><c>check NAME constraint=… …</c>: prints the API's validation result for such a service</item>
 /// <item><c>scale NAME REPLICAS</c>, <c>relabel NAME key=value</c>, <c>update NAME cpu=… …</c> (a new template), <c>fail NAME NODE</c>,
 /// <c>reject NAME NODE</c>, <c>end NAME.SLOT</c>, <c>wait SECONDS</c></item>
-/// <item><c>place</c>: decides until nothing is left to decide, and lets all that was placed run; <c>decide</c>: the nodes do nothing
-/// about it yet</item>
-/// <item><c>overtake NODE key=value …</c>: the node changes after the scheduler has decided, and before that is written</item>
-/// <item><c>rebalance [MOST] [SERVICE]</c>: plans, moves within the limits of updates, and lets all come to rest</item>
-/// <item><c>network NAME subnet=10.7.0.0/29 encrypted=true</c>; <c>remove NAME</c>: the service; <c>addresses NAME</c>: those of its tasks</item>
+/// <item><c>place</c>: schedules until convergence and runs the placed tasks; <c>decide</c>: only schedules</item>
+/// <item><c>overtake NODE key=value …</c>: changes the node between a scheduling decision and its commit</item>
+/// <item><c>rebalance [MAX] [SERVICE]</c>: plans moves, executes them within the update limits, and converges</item>
+/// <item><c>network NAME subnet=10.7.0.0/29 encrypted=true</c> adds a network</item>
+/// <item><c>remove NAME</c> removes a service; <c>addresses NAME</c> prints the addresses of its tasks</item>
 /// <item><c>cluster overcommit=0.5 strategy=binpack</c></item>
-/// <item><c>nodes</c>: what is set aside on each; <c>grants NAME</c>: what its tasks got of their nodes; <c>status NAME</c></item>
-/// <item><c>explain NAME</c>: what of the next task of the service, and why</item>
+/// <item><c>nodes</c>: reservations per node; <c>grants NAME</c>: resources granted per task; <c>status NAME</c></item>
+/// <item><c>explain NAME</c>: explains the placement of the service's next task</item>
 /// <item><c>use</c>, <c>busy</c>, <c>sample</c>: see <see cref="StoryUsage"/></item>
 /// </list>
 /// </summary>
 internal sealed class SchedulingStory
 {
     private readonly ControlPlane _plane = new();
-    private readonly Dictionary<string, string> _told = [];
+    private readonly Dictionary<string, string> _printed = [];
     private readonly HashSet<string> _evicted = [];
     private readonly StringBuilder _output = new();
 
@@ -55,7 +55,7 @@ internal sealed class SchedulingStory
             case ["check", var name, ..]: Check(name, settings); break;
             case ["overtake", var name, ..]: Overtake(name, settings); break;
             case ["cluster", ..]: ChangeCluster(settings); break;
-            case ["grants", var name]: TellGrants(Id(name)); break;
+            case ["grants", var name]: PrintGrants(Id(name)); break;
             case ["scale", var name, var replicas]: _plane.Scale(Id(name), int.Parse(replicas)); break;
             case ["relabel", var name, ..]: Relabel(name, settings); break;
             case ["update", var name, ..]: Update(name, settings); break;
@@ -63,16 +63,16 @@ internal sealed class SchedulingStory
             case ["reject", var name, var node]: Fail(name, node, TaskState.Rejected); break;
             case ["end", var task]: End(task); break;
             case ["wait", var seconds]: _plane.Advance(TimeSpan.FromSeconds(int.Parse(seconds))); break;
-            case ["place"]: _plane.Converge(); TellPlaces(); break;
-            case ["decide"]: _plane.Settle(); TellPlaces(); break;
-            case ["status", var name]: TellStatus(Id(name)); break;
+            case ["place"]: _plane.Converge(); PrintPlacements(); break;
+            case ["decide"]: _plane.Settle(); PrintPlacements(); break;
+            case ["status", var name]: PrintStatus(Id(name)); break;
             case ["rebalance", .. var rest]: Rebalance(rest); break;
             case ["network", var name, ..]: AddNetwork(name, settings); break;
             case ["remove", var name]: _plane.Apply(Change.Delete(_plane.State.Service(Id(name))!)); break;
-            case ["addresses", var name]: TellAddresses(Id(name)); break;
+            case ["addresses", var name]: PrintAddresses(Id(name)); break;
             case ["use" or "busy", var name, ..]: Usage.Set(name, settings); break;
             case ["sample", .. var nodes]: Usage.Sample(nodes); break;
-            case ["nodes"]: TellNodes(); break;
+            case ["nodes"]: PrintNodes(); break;
             case ["explain", var name]: Explain(Id(name)); break;
             default: throw new FormatException($"no such command: {string.Join(' ', words)}");
         }
@@ -85,7 +85,7 @@ internal sealed class SchedulingStory
         _plane.ChangeNode(name, node => WithNumber(settings.Aggregate(node, StorySettings.Apply)));
     }
 
-    /// <summary>As a session gives it to a node that knows networks.</summary>
+    /// <summary>Assigns a node number to a node that supports networks, as an agent session would.</summary>
     private Node WithNumber(Node node) => node.Number > 0 || node.Description.Networking is null
         ? node
         : node with { Number = NodeNumbers.Free(_plane.State) };
@@ -97,7 +97,7 @@ internal sealed class SchedulingStory
         _plane.AddNetwork(name, spec => settings.Aggregate(spec, StorySettings.Apply));
     }
 
-    private void TellAddresses(ServiceId id)
+    private void PrintAddresses(ServiceId id)
     {
         foreach (var task in _plane.Wanted(id).Where(task => !task.Addresses.IsEmpty))
             _output.Append($"  {task.Slot}: {string.Join(' ', task.Addresses.Select(Text))}\n");
@@ -113,7 +113,7 @@ internal sealed class SchedulingStory
         _plane.Apply(Change.Update(_plane.State.Cluster! with { Spec = settings.Aggregate(_plane.State.Cluster!.Spec, StorySettings.Apply) }));
     }
 
-    private void TellGrants(ServiceId id)
+    private void PrintGrants(ServiceId id)
     {
         foreach (var task in _plane.Wanted(id).Where(task => task.Grant is not null))
         {
@@ -126,7 +126,7 @@ internal sealed class SchedulingStory
 
     private void AddService(string name, int replicas, (string Key, string Value)[] settings)
     {
-        _plane.Advance(TimeSpan.FromMilliseconds(1)); // in the order of the story
+        _plane.Advance(TimeSpan.FromMilliseconds(1)); // Creation times follow the scenario's order.
         foreach (var (_, secret) in settings.Where(setting => setting.Key == "secret"))
             _plane.Apply(Change.Create(new Secret { Id = new FileId(secret), Name = secret }));
         _plane.AddService(name, replicas, spec => settings.Aggregate(spec, StorySettings.Apply));
@@ -181,13 +181,13 @@ internal sealed class SchedulingStory
         _plane.Report(_plane.Running(Id(name)).Single(running => running.Slot == slot), TaskState.Failed, "exit 1");
     }
 
-    private void TellPlaces()
+    private void PrintPlacements()
     {
         var lines = from service in _plane.State.Services.Values
                     orderby service.Spec.Name
                     from task in _plane.Wanted(service.Id)
                     let outcome = task.NodeId is { } node ? $"→ {node}" : $"waits: {task.Status.Error}"
-                    where _told.GetValueOrDefault(task.Key) != outcome
+                    where _printed.GetValueOrDefault(task.Key) != outcome
                     group task by (service.Spec.Name, outcome);
         foreach (var task in _plane.State.Tasks.Values.Where(task => task.Eviction is not null && _evicted.Add(task.Key)))
             _output.Append($"  {_plane.State.Service(task.ServiceId)!.Spec.Name}.{task.Slot} leaves {task.NodeId}: {task.Eviction!.Reason}\n");
@@ -197,11 +197,11 @@ internal sealed class SchedulingStory
             var (name, outcome) = line.Key;
             _output.Append(outcome[0] == '→' ? $"  {name} {outcome}: {slots}\n" : $"  {name} {slots} {outcome}\n");
             foreach (var task in line)
-                _told[task.Key] = outcome;
+                _printed[task.Key] = outcome;
         }
     }
 
-    private void TellStatus(ServiceId id)
+    private void PrintStatus(ServiceId id)
     {
         foreach (var task in _plane.Wanted(id))
             _output.Append($"  {task.Slot}: {task.Status.State.Word()} ({task.Status.Message})\n".Replace(" ()", ""));
@@ -210,8 +210,8 @@ internal sealed class SchedulingStory
     private void Rebalance(string[] words)
     {
         var named = words.Where(word => !int.TryParse(word, out _)).Select(name => _plane.State.Service(Id(name))!).ToArray();
-        var most = words.Select(word => int.TryParse(word, out var number) ? number : 0).FirstOrDefault(number => number > 0, 10);
-        var scope = new RebalanceScope(named.Length > 0 ? named : _plane.State.Services.Values, most, WithLocalData: named.Length > 0);
+        var maxMoves = words.Select(word => int.TryParse(word, out var number) ? number : 0).FirstOrDefault(number => number > 0, 10);
+        var scope = new RebalanceScope(named.Length > 0 ? named : _plane.State.Services.Values, maxMoves, WithLocalData: named.Length > 0);
         var plan = Rebalancer.Plan(_plane.State, scope, _plane.Now, _plane.Usage);
         foreach (var move in plan.Moves)
             _output.Append($"  {move.Service.Spec.Name}.{move.Task.Slot} {move.From.Id} → {move.To.Id}: {move.Why}\n");
@@ -227,13 +227,13 @@ internal sealed class SchedulingStory
         foreach (var move in plan.Moves)
         {
             var now = _plane.Running(move.Service.Id).Single(task => task.Slot == move.Task.Slot);
-            _told[now.Key] = $"→ {now.NodeId}";
+            _printed[now.Key] = $"→ {now.NodeId}";
             if (now.NodeId != move.To.Id)
                 _output.Append($"  {move.Service.Spec.Name}.{move.Task.Slot} is on {now.NodeId} instead\n");
         }
     }
 
-    private void TellNodes()
+    private void PrintNodes()
     {
         foreach (var node in _plane.State.Nodes.Values)
         {

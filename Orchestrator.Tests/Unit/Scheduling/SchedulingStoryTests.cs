@@ -3,9 +3,7 @@ using Orchestrator.Tests.Unit.Rules;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>
-/// Every story in <c>Testdata/scheduling</c>, to the letter. <c>REWRITE=1</c> writes them anew, to be reviewed.
-/// </summary>
+/// <summary>Golden tests for the scenarios in <c>Testdata/scheduling</c>. <c>REWRITE=1</c> regenerates them.</summary>
 public sealed class SchedulingStoryTests
 {
     private const string Folder = "scheduling";
@@ -16,7 +14,7 @@ public sealed class SchedulingStoryTests
     public void A_story_goes_as_it_is_written(string name) => Tests.Unit.Builders.Stories.Check(Folder, name, SchedulingStory.Play);
 
     [Test]
-    public void The_stories_that_the_page_on_the_scheduler_names_are_there() => Assert.That(
+    public void The_scenarios_named_in_the_scheduler_documentation_exist() => Assert.That(
         Regex.Matches(File.ReadAllText(Path.Combine(SourceTree.RootDirectory, "docs/internals/scheduler.md")), @"`([a-z-]+)\.txt`")
             .Select(match => match.Groups[1].Value).Distinct(),
         Is.SubsetOf(Stories));

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
-/// <summary>What the settings of a story mean.</summary>
+/// <summary>Applies the key=value settings of a scenario to specs and nodes.</summary>
 internal static class StorySettings
 {
     public static ClusterSpec Apply(ClusterSpec spec, (string Key, string Value) setting) => setting.Key switch
@@ -31,8 +31,8 @@ internal static class StorySettings
         {
             Generic = [.. setting.Value.Split(',').Select(unit => new GenericResource { Kind = "gpu", Unit = unit })],
         }),
-        "reserve.cpu" => With(node, says => says with { Reserved = says.Reserved with { NanoCpus = Cpus(setting.Value) } }),
-        "reserve.memory" => With(node, says => says with { Reserved = says.Reserved with { MemoryBytes = Bytes(setting.Value) } }),
+        "reserve.cpu" => With(node, info => info with { Reserved = info.Reserved with { NanoCpus = Cpus(setting.Value) } }),
+        "reserve.memory" => With(node, info => info with { Reserved = info.Reserved with { MemoryBytes = Bytes(setting.Value) } }),
         "state" => node with { Status = node.Status with { State = Enum.Parse<NodeState>(setting.Value, ignoreCase: true) } },
         "fenced" => node with { Status = node.Status.AsFenced() },
         "availability" => node with
@@ -40,12 +40,12 @@ internal static class StorySettings
             Spec = node.Spec with { Availability = Enum.Parse<Availability>(setting.Value, ignoreCase: true) },
         },
         "role" => node with { Spec = node.Spec with { Role = Enum.Parse<NodeRole>(setting.Value, ignoreCase: true) } },
-        "host" => With(node, says => says with { Hostname = setting.Value }),
-        "arch" => With(node, says => says with { Platform = says.Platform with { Architecture = setting.Value } }),
-        "os" => With(node, says => says with { Platform = says.Platform with { Os = setting.Value } }),
-        "error" => With(node, says => says with { RuntimeError = setting.Value }),
-        "plugins" => With(node, says => says with { Plugins = [.. setting.Value.Split(',')] }),
-        "networking" => With(node, says => says with
+        "host" => With(node, info => info with { Hostname = setting.Value }),
+        "arch" => With(node, info => info with { Platform = info.Platform with { Architecture = setting.Value } }),
+        "os" => With(node, info => info with { Platform = info.Platform with { Os = setting.Value } }),
+        "error" => With(node, info => info with { RuntimeError = setting.Value }),
+        "plugins" => With(node, info => info with { Plugins = [.. setting.Value.Split(',')] }),
+        "networking" => With(node, info => info with
         {
             Networking = setting.Value switch
             {
@@ -55,13 +55,13 @@ internal static class StorySettings
                 var error => new NodeNetworking { Error = error },
             },
         }),
-        "abilities" => With(node, says => says with { Abilities = Enum.Parse<AgentAbilities>(setting.Value) }),
-        "images" => With(node, says => says with { Images = [.. setting.Value.Split(',')] }),
+        "abilities" => With(node, info => info with { Abilities = Enum.Parse<AgentAbilities>(setting.Value) }),
+        "images" => With(node, info => info with { Images = [.. setting.Value.Split(',')] }),
         "ip" => node with { Status = node.Status with { Address = setting.Value } },
         ['l', 'a', 'b', 'e', 'l', '.', .. var name] =>
             node with { Spec = node.Spec with { Labels = node.Spec.Labels.SetItem(name, setting.Value) } },
         ['e', 'n', 'g', 'i', 'n', 'e', '.', .. var name] =>
-            With(node, says => says with { EngineLabels = says.EngineLabels.SetItem(name, setting.Value) }),
+            With(node, info => info with { EngineLabels = info.EngineLabels.SetItem(name, setting.Value) }),
         var other => throw new FormatException($"a node has no setting '{other}'"),
     };
 
@@ -165,7 +165,7 @@ internal static class StorySettings
         node with { Description = change(node.Description) };
 
     private static Node With(Node node, Func<NodeResources, NodeResources> change) =>
-        With(node, (NodeDescription says) => says with { Resources = change(says.Resources) });
+        With(node, (NodeDescription info) => info with { Resources = change(info.Resources) });
 
     private static ServiceSpec With(ServiceSpec spec, Func<ContainerSpec, ContainerSpec> change) =>
         spec with { Template = spec.Template with { Container = change(spec.Template.Container) } };

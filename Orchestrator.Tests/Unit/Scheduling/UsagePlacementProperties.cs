@@ -29,7 +29,7 @@ public sealed class UsagePlacementProperties
     [Test]
     public void A_burst_is_placed_as_in_successive_decisions_and_as_explained([Seeds(60)] int seed)
     {
-        var cluster = new GeneratedCluster(seed, withUsage: true) { CanDraw = false };
+        var cluster = new GeneratedCluster(seed, withUsage: true) { UsesRandom = false };
         var plane = cluster.Plane;
         for (var round = 0; round < 3; round++)
         {

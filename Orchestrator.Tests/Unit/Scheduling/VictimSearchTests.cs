@@ -5,9 +5,9 @@ namespace Orchestrator.Tests.Unit.Scheduling;
 
 public sealed class VictimSearchTests
 {
-    /// <summary>Every subset is tried: none that makes room is smaller, and of the smallest it is the first.</summary>
+    /// <summary>Compares with an exhaustive search for the first of the smallest sufficient subsets.</summary>
     [Test]
-    public void The_fewest_go_and_of_these_the_first([Range(1, 300)] int seed)
+    public void The_smallest_victim_set_is_chosen_and_ties_go_by_order([Range(1, 300)] int seed)
     {
         var random = new Random(seed);
         Occupant[] occupants = [.. Enumerable.Range(0, random.Next(1, 9)).Select(at => Holding(at, random.Next(5), random.Next(5)))];
@@ -27,12 +27,12 @@ public sealed class VictimSearchTests
     }
 
     [Test]
-    public void Where_not_even_all_make_room_nobody_goes() =>
+    public void No_victims_are_chosen_if_evicting_all_is_not_enough() =>
         Assert.That(VictimSearch.Find([Holding(0, 1, 1)], NodeUsage.None.With(Holding(0, 1, 1).Spec, null, +1), _ => false), Is.Null);
 
-    /// <summary>Too many for every set to be tried: still none too many.</summary>
+    /// <summary>Too many tasks for an exhaustive search. The result must still have no unnecessary victim.</summary>
     [Test]
-    public void Of_hundreds_only_as_many_go_as_are_needed([Range(1, 20)] int seed)
+    public void Among_hundreds_of_tasks_no_unnecessary_victim_is_chosen([Range(1, 20)] int seed)
     {
         var random = new Random(seed);
         Occupant[] occupants = [.. Enumerable.Range(0, 300).Select(at => Holding(at, random.Next(1, 9), random.Next(1, 9)))];

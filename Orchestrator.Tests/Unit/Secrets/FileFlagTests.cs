@@ -3,7 +3,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Secrets;
 
-/// <summary>How the tasks of a service get secrets and configs: <c>--secret</c>, <c>--config</c> and what changes them.</summary>
+/// <summary>The <c>--secret</c> and <c>--config</c> flags of service create, and their update counterparts.</summary>
 [TestFixture]
 public sealed class FileFlagTests
 {
@@ -20,7 +20,7 @@ public sealed class FileFlagTests
         "s1 db: db 0:0 0444 follows, s2 key: /etc/key 5:6 0400 stays")]
     [TestCase("--secret src=db,mode=440", "s1 db: db 0:0 0440 follows")]
     [TestCase("--config web.conf", "c1 web.conf: web.conf 0:0 0444 follows")]
-    public async Task A_service_gets_them_by_name(string flags, string expected)
+    public async Task A_service_references_secrets_and_configs_by_name(string flags, string expected)
     {
         await using var daemon = await DaemonAsync();
         daemon.On("POST /services/create", """{"ID":"svc1"}""", 201);
@@ -45,7 +45,7 @@ public sealed class FileFlagTests
     }
 
     [Test]
-    public async Task All_that_are_missing_are_named_at_once()
+    public async Task All_missing_secrets_and_configs_are_reported_in_one_error()
     {
         await using var daemon = await DaemonAsync();
         var outcome = await CliRun.RunAsync(
@@ -59,7 +59,7 @@ public sealed class FileFlagTests
     [TestCase("source=db,mode=9", "mode=9 is not an octal file mode")]
     [TestCase("source=db,colour=red", "unknown key \"colour\": valid keys are source, target, uid, gid, mode, follow")]
     [TestCase("source=db,follow=maybe", "follow=maybe: use true or false")]
-    public async Task A_misspelt_one_is_told_before_anything_is_sent(string text, string problem)
+    public async Task An_invalid_secret_flag_is_rejected_before_anything_is_sent(string text, string problem)
     {
         await using var daemon = await DaemonAsync();
         var outcome = await CliRun.RunAsync(daemon, "service", "create", "--secret", text, "img:1");
@@ -69,7 +69,7 @@ public sealed class FileFlagTests
     }
 
     [Test]
-    public async Task They_are_shown_to_people_with_their_place()
+    public async Task Pretty_inspect_shows_secrets_with_their_target_paths()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services/web", Before);
         var outcome = await CliRun.RunAsync(daemon, "service", "inspect", "--pretty", "web");

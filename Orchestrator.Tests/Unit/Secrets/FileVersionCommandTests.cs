@@ -19,7 +19,7 @@ public sealed class FileVersionCommandTests
     [TestCase("secret update db -", "POST /secrets/db/versions", "")]
     [TestCase("secret rollback db", "POST /secrets/db/rollback", "")]
     [TestCase("config rollback --to 1 db", "POST /configs/db/rollback", "?to=1")]
-    public async Task A_new_version_is_told_with_who_gets_it(string command, string route, string query)
+    public async Task A_new_version_is_printed_with_the_services_that_get_it(string command, string route, string query)
     {
         var versions = $"GET {route[5..route.LastIndexOf('/')]}/versions";
         await using var daemon = (await FakeDaemon.StartAsync()).On(versions, Before).On(versions, After).On(route, """{"ID":"s3"}""", 201);
@@ -44,7 +44,7 @@ public sealed class FileVersionCommandTests
 
     [TestCase("secret update --dry-run db -")]
     [TestCase("secret rollback --dry-run db")]
-    public async Task A_dry_run_says_who_would_follow(string command)
+    public async Task A_dry_run_lists_the_services_that_would_be_updated(string command)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /secrets/db/versions", Before);
         Assert.That((await RunAsync(daemon, command)).Out, Is.EqualTo(
@@ -53,7 +53,7 @@ public sealed class FileVersionCommandTests
     }
 
     [Test]
-    public async Task The_history_says_who_has_which()
+    public async Task The_history_lists_the_services_of_each_version()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /secrets/db/versions", After);
         Assert.That((await RunAsync(daemon, "secret history db")).Out, Does.Match(
@@ -63,7 +63,7 @@ public sealed class FileVersionCommandTests
     }
 
     [Test]
-    public async Task A_wrong_name_brings_the_nearest()
+    public async Task Updating_an_unknown_secret_suggests_the_closest_name()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /secrets", """[{"ID":"s1","Spec":{"Name":"db"}}]""")
             .On("GET /secrets/dv/versions", """{"message":"secret dv not found"}""", 404);

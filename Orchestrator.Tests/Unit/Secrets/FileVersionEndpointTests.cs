@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Secrets;
 
-/// <summary>Other data for secrets and configs under the same name.</summary>
+/// <summary>Rotation of secrets and configs: new versions under the same name.</summary>
 public sealed class FileVersionEndpointTests
 {
     private ApiHost host = null!;
@@ -16,7 +16,7 @@ public sealed class FileVersionEndpointTests
 
     [TestCase("secrets")]
     [TestCase("configs")]
-    public async Task Other_data_is_a_new_version_that_takes_over_the_name(string kinds)
+    public async Task New_data_creates_a_version_that_takes_over_the_name(string kinds)
     {
         var first = await CreateAsync(kinds, "one", ""","Labels":{"env":"dev"},"Templating":{"Name":"golang"}""");
         var second = await AddAsync(kinds, "two", 201);
@@ -33,7 +33,7 @@ public sealed class FileVersionEndpointTests
     }
 
     [Test]
-    public async Task The_same_data_is_no_new_version_and_labels_change_all_the_same()
+    public async Task Unchanged_data_creates_no_version_but_updates_labels()
     {
         var first = await CreateAsync("secrets", "one");
         Assert.That(await AddAsync("secrets", "one", 200), Is.EqualTo(first));
@@ -87,7 +87,7 @@ public sealed class FileVersionEndpointTests
     }
 
     [Test]
-    public async Task Services_follow_and_the_cause_is_told()
+    public async Task Unpinned_services_get_the_new_version_and_report_the_cause()
     {
         var first = await CreateAsync("secrets", "one");
         var web = await ServiceAsync("web", first, follows: true);
@@ -131,7 +131,7 @@ public sealed class FileVersionEndpointTests
         Assert.That((SecretOf(web), web.Spec.Labels["a"], web.Revision), Is.EqualTo((second, "b", 3)));
     }
 
-    /// <summary>They send back the whole specification without what they do not know.</summary>
+    /// <summary>Docker clients send back the whole spec, without the fields that they do not know.</summary>
     [Test]
     public async Task A_pin_outlives_changes_by_docker_clients()
     {

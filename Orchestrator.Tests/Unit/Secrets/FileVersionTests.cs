@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Secrets;
 
-/// <summary>Which versions of a secret there are, and who has which.</summary>
+/// <summary>Retention of secret versions, and the version that each service uses.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class FileVersionTests
 {
@@ -13,7 +13,7 @@ public sealed class FileVersionTests
     public void AllManagersAreNew() => plane.Propose(new Transaction { Format = Formats.Secrets });
 
     [Test]
-    public void The_newest_has_the_name_and_five_are_kept_that_nobody_uses()
+    public void The_name_resolves_to_the_newest_version_and_five_unused_versions_are_kept()
     {
         for (var i = 0; i < 9; i++)
             plane.AddVersion("db");
@@ -55,7 +55,7 @@ public sealed class FileVersionTests
     }
 
     [Test]
-    public void What_only_a_removed_service_used_goes_with_it()
+    public void An_old_version_is_deleted_with_the_last_service_that_used_it()
     {
         plane.AddNode("a");
         plane.AddVersion("db");
@@ -70,7 +70,7 @@ public sealed class FileVersionTests
         Assert.That(Versions(), Is.EqualTo(new ulong[] { 10, 9, 8, 7, 6 }));
     }
 
-    /// <summary>All is one entry of the log, whose size has a limit.</summary>
+    /// <summary>The rotation is a single log entry, whose size is limited.</summary>
     [Test]
     public void Thousands_of_services_follow_at_once()
     {
@@ -88,36 +88,36 @@ public sealed class FileVersionTests
         Assert.That(plane.Log[^1], Has.Length.LessThan(limit));
     }
 
-    /// <summary>Whatever people do, what a revision names is there, so that each one is a way back.</summary>
+    /// <summary>After any sequence of user operations, a rollback to any kept revision must be possible.</summary>
     [Test]
-    public void Nothing_that_a_kept_revision_names_is_ever_forgotten([Seeds(20)] int seed)
+    public void A_version_referenced_by_a_kept_revision_is_never_deleted([Seeds(20)] int seed)
     {
-        var life = new ControlPlane(seed);
-        life.AddNode("a");
-        life.AddVersion("db");
-        ServiceId[] services = [.. new[] { "x", "y", "z" }.Select(name => life.AddService(name, 2, spec =>
-            With(spec, Reference(life.State.SecretNamed("db")!) with { IsPinned = name == "z" })))];
+        var cluster = new ControlPlane(seed);
+        cluster.AddNode("a");
+        cluster.AddVersion("db");
+        ServiceId[] services = [.. new[] { "x", "y", "z" }.Select(name => cluster.AddService(name, 2, spec =>
+            With(spec, Reference(cluster.State.SecretNamed("db")!) with { IsPinned = name == "z" })))];
         for (var step = 0; step < 60; step++)
         {
-            var id = services[life.Random.Next(services.Length)];
-            var service = life.State.Service(id)!;
-            switch (life.Random.Next(4))
+            var id = services[cluster.Random.Next(services.Length)];
+            var service = cluster.State.Service(id)!;
+            switch (cluster.Random.Next(4))
             {
-                case 0: life.AddVersion("db"); break;
-                case 1: life.UpdateService(id, spec => spec, template: true); break;
-                case 2: life.UpdateService(id, _ => life.State.RevisionsOf(id).First().Spec); break;
-                default: life.UpdateService(id, spec => With(spec, Reference(life.State.SecretNamed("db")!) with
+                case 0: cluster.AddVersion("db"); break;
+                case 1: cluster.UpdateService(id, spec => spec, template: true); break;
+                case 2: cluster.UpdateService(id, _ => cluster.State.RevisionsOf(id).First().Spec); break;
+                default: cluster.UpdateService(id, spec => With(spec, Reference(cluster.State.SecretNamed("db")!) with
                 {
                     IsPinned = service.Spec.Template.Container.Secrets[0].IsPinned,
                 })); break;
             }
-            life.Advance(TimeSpan.FromSeconds(life.Random.Next(30)));
-            life.Settle();
-            life.RunAgents(share: 0.7);
-            foreach (var revision in life.State.Revisions.Values)
-                Assert.That(ServiceFiles.Of(life.State, revision.Spec).Count(), Is.EqualTo(1), $"step {step}: {revision.Key}");
-            var named = life.State.Revisions.Values.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(one => one.Id);
-            Assert.That(life.State.Secrets.Values.OrderByDescending(secret => secret.Number).Skip(5).Select(secret => secret.Id),
+            cluster.Advance(TimeSpan.FromSeconds(cluster.Random.Next(30)));
+            cluster.Settle();
+            cluster.RunAgents(share: 0.7);
+            foreach (var revision in cluster.State.Revisions.Values)
+                Assert.That(ServiceFiles.Of(cluster.State, revision.Spec).Count(), Is.EqualTo(1), $"step {step}: {revision.Key}");
+            var named = cluster.State.Revisions.Values.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(one => one.Id);
+            Assert.That(cluster.State.Secrets.Values.OrderByDescending(secret => secret.Number).Skip(5).Select(secret => secret.Id),
                 Is.SubsetOf(named.ToHashSet()), $"step {step}: older ones are there for a revision only");
         }
     }

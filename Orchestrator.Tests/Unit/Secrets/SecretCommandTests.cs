@@ -15,7 +15,7 @@ public sealed class SecretCommandTests
 
     [TestCase("secret", "/etc/pw", "of a file")]
     [TestCase("config", "-", "of the input")]
-    public async Task A_file_or_the_input_is_kept(string kind, string source, string data)
+    public async Task Create_reads_the_data_from_a_file_or_stdin(string kind, string source, string data)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On($"POST /{kind}s/create", """{"ID":"s1"}""", 201);
         var outcome = await CliRun.RunAsync(
@@ -54,7 +54,7 @@ public sealed class SecretCommandTests
     }
 
     [Test]
-    public async Task They_are_listed_as_docker_does()
+    public async Task Secrets_and_configs_are_listed_in_the_docker_format()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /secrets", Files).On("GET /configs", "[]");
         Assert.That((await CliRun.RunAsync(daemon, "config", "ls")).Out, Is.EqualTo("ID        NAME      CREATED   UPDATED\n"));
@@ -79,7 +79,7 @@ public sealed class SecretCommandTests
     }
 
     [Test]
-    public async Task One_in_use_is_a_conflict_and_a_wrong_name_brings_the_nearest()
+    public async Task Removing_a_secret_in_use_is_a_conflict_and_an_unknown_name_gets_a_suggestion()
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("DELETE /secrets/a", """{"message":"secret 'a' is in use by the following service: web"}""", 400)

@@ -17,7 +17,7 @@ public sealed class SecretEndpointTests
 
     [TestCase("secrets", "")]
     [TestCase("configs", ""","Data":"aGVsbG8=" """)]
-    public async Task It_is_created_shown_and_removed_and_only_a_config_shows_its_data(string kinds, string data)
+    public async Task Create_inspect_and_remove_work_and_only_configs_expose_data(string kinds, string data)
     {
         var id = await CreateAsync(kinds, "db.password", ""","Labels":{"env":"dev"},"Templating":{"Name":"golang"}""");
         foreach (var name in (string[])["db.password", "DB.password", id, id[..12]])
@@ -42,7 +42,7 @@ public sealed class SecretEndpointTests
     [TestCase("""{"label":["team"]}""", "db web")]
     [TestCase("""{"label":["team=a"],"name":["w"]}""", "")]
     [TestCase("""{"id":["nothing"],"name":["w"]}""", "web")]
-    public async Task They_are_listed_by_filters(string filters, string names)
+    public async Task The_secret_list_supports_filters(string filters, string names)
     {
         await CreateAsync("secrets", "db", ""","Labels":{"team":"a"}""");
         await CreateAsync("secrets", "web", ""","Labels":{"team":"b"}""");
@@ -95,7 +95,7 @@ public sealed class SecretEndpointTests
     }
 
     [Test]
-    public async Task What_services_use_stays_and_they_are_named()
+    public async Task Removing_a_config_in_use_is_rejected_and_names_the_services()
     {
         var id = await CreateAsync("configs", "web_conf");
         var reference = new FileReference { Id = new FileId(id), Name = "web_conf", Target = "/web.conf" };
@@ -122,7 +122,7 @@ public sealed class SecretEndpointTests
     }
 
     [Test]
-    public async Task Of_each_name_the_newest_is_listed_and_all_are_removed()
+    public async Task List_shows_the_newest_version_and_remove_deletes_all_versions()
     {
         var first = await CreateAsync("secrets", "db");
         await host.ApplyAsync(
@@ -135,7 +135,7 @@ public sealed class SecretEndpointTests
     }
 
     [Test]
-    public async Task While_a_manager_is_older_none_is_created()
+    public async Task Secrets_cannot_be_created_while_a_manager_runs_an_older_version()
     {
         await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
         Assert.That((await older.GetAsync("/secrets")).Body.Trim(), Is.EqualTo("[]"));
@@ -152,7 +152,7 @@ public sealed class SecretEndpointTests
     [TestCase("1", "db", "/", "0", "secret db: File.Name '/' is a directory: specify a file")]
     [TestCase("1", "db", "a/..//taken", "0", "secret db: File.Name 'a/..//taken' would be the same file on the nodes as 'taken' of first: choose another name")]
     [TestCase("1", "db", "taken/a/b", "0", "secret db: File.Name 'taken/a/b' is inside 'taken', which is the target file of first")]
-    public void A_reference_that_makes_no_sense_is_refused(string id, string name, string target, string user, string message)
+    public void An_invalid_secret_reference_is_rejected(string id, string name, string target, string user, string message)
     {
         ImmutableArray<FileReference> references =
         [

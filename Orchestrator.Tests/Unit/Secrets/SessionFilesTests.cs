@@ -23,14 +23,14 @@ public sealed class SessionFilesTests
         AddTask("c", AddService("elsewhere", "other"), "there");
         var files = new SessionFiles([]);
 
-        Assert.That(Told(files), Is.EqualTo(new[] { "+cert +db" }));
-        Assert.That(Told(files), Is.Empty);
+        Assert.That(Sent(files), Is.EqualTo(new[] { "+cert +db" }));
+        Assert.That(Sent(files), Is.Empty);
         _plane.ChangeTask("a", task => task with { Desired = TaskState.Shutdown });
-        Assert.That(Told(files), Is.Empty, "it still runs");
+        Assert.That(Sent(files), Is.Empty, "it still runs");
         _plane.ChangeTask("a", task => task with { Status = new TaskStatus { State = TaskState.Shutdown } });
-        Assert.That(Told(files), Is.EqualTo(new[] { "-cert" }));
+        Assert.That(Sent(files), Is.EqualTo(new[] { "-cert" }));
         _plane.Apply(Change.Delete(_plane.State.Task(new TaskId("b"))!));
-        Assert.That(Told(files), Is.EqualTo(new[] { "-db" }));
+        Assert.That(Sent(files), Is.EqualTo(new[] { "-db" }));
     }
 
     [Test]
@@ -38,7 +38,7 @@ public sealed class SessionFilesTests
     {
         AddFiles("db", "cert");
         AddTask("a", AddService("web", "db", "cert"), "here");
-        Assert.That(Told(new SessionFiles([new FileId("gone"), new FileId("db")])), Is.EqualTo(new[] { "-gone", "+cert" }));
+        Assert.That(Sent(new SessionFiles([new FileId("gone"), new FileId("db")])), Is.EqualTo(new[] { "-gone", "+cert" }));
     }
 
     [Test]
@@ -79,8 +79,8 @@ public sealed class SessionFilesTests
         Status = new TaskStatus { State = TaskState.Running },
     }));
 
-    /// <summary>A line for each frame.</summary>
-    private string[] Told(SessionFiles files) =>
+    /// <summary>One line per frame that is sent.</summary>
+    private string[] Sent(SessionFiles files) =>
     [
         .. files.Next(_plane.State, Here).Select(set => string.Join(' ', set.Removed.Select(id => $"-{id.Value}")
             .Concat(set.Put.Select(content => $"+{content.Id.Value}").Order(StringComparer.Ordinal)))),

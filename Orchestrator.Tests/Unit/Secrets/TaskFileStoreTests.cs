@@ -60,7 +60,7 @@ public sealed class TaskFileStoreTests
     }
 
     [Test]
-    public void A_template_that_names_a_file_that_the_service_lacks_ends_the_task_and_tells_no_content()
+    public void A_template_with_an_unknown_secret_rejects_the_task_without_leaking_content()
     {
         Send("conf", """hunter2 {{secret "nope"}}""", isTemplate: true);
         var failure = Assert.Throws<RuntimeException>(() => _store.Prepare(Container([], [File("conf", "/conf")]), Task))!;
@@ -70,7 +70,7 @@ public sealed class TaskFileStoreTests
     }
 
     [Test]
-    public void What_a_manager_has_not_sent_is_waited_for_and_what_it_takes_back_is_forgotten()
+    public void A_task_waits_for_an_unsent_secret_and_a_revoked_one_leaves_the_cache()
     {
         var container = Container([File("db", "db")], []);
         var failure = Assert.Throws<RuntimeException>(() => _store.Prepare(container, Task))!;
@@ -101,7 +101,7 @@ public sealed class TaskFileStoreTests
     }
 
     [Test]
-    public void A_host_without_a_place_in_memory_refuses_such_tasks_only()
+    public void A_host_without_tmpfs_rejects_only_tasks_with_files()
     {
         var store = new TaskFileStore("");
         Assert.That(store.IsAvailable, Is.False);

@@ -29,7 +29,7 @@ public sealed class CertificateAuthorityTests
     }
 
     [Test]
-    public void PEM_of_certificate_and_key_bring_back_a_CA_that_issues_the_same()
+    public void A_CA_restored_from_PEM_issues_valid_certificates()
     {
         using var pki = new TestPki();
         using var back = CertificateAuthority.FromPem(pki.Ca.CertificatePem, pki.Ca.KeyPem);

@@ -30,7 +30,7 @@ public sealed class ClusterCaTests
     public void TearDown() => pki.Dispose();
 
     [Test]
-    public async Task A_host_with_a_token_learns_the_CA_and_then_talks_verified(CancellationToken ct)
+    public async Task A_host_with_a_token_fetches_the_CA_and_then_verifies_the_server(CancellationToken ct)
     {
         using var manager = pki.Manager();
         await using var app = await Serve(manager, pki.Ca.CertificatePem);
@@ -75,7 +75,7 @@ public sealed class ClusterCaTests
     }
 
     [Test]
-    public async Task Someone_who_only_repeats_the_right_CA_is_found_out_by_the_second_connection(CancellationToken ct)
+    public async Task An_impostor_that_serves_the_right_CA_fails_on_the_second_connection(CancellationToken ct)
     {
         using var attacker = new TestPki();
         using var fake = attacker.Manager();
@@ -92,7 +92,7 @@ public sealed class ClusterCaTests
 
     [TestCase("no certificate")]
     [TestCase("")]
-    public async Task What_answers_anything_else_is_not_a_manager(string body, CancellationToken ct)
+    public async Task A_server_that_returns_no_CA_certificate_is_not_a_manager(string body, CancellationToken ct)
     {
         using var manager = pki.Manager();
         await using var app = await Serve(manager, body);

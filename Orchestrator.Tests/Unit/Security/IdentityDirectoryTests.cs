@@ -66,7 +66,7 @@ public sealed class IdentityDirectoryTests
         Assert.That(loaded!.NodeId, Is.EqualTo(second.NodeId));
     }
 
-    // The four states that a crash inside Save can leave, and which identity counts in each.
+    // The four states that a crash inside Save can leave, and the identity that must be loaded in each.
     [TestCase("new is half written", 1)]
     [TestCase("old is moved away, new is whole", 2)]
     [TestCase("old is moved away, new is lost", 1)]

@@ -8,7 +8,7 @@ public sealed class PeerIdentityTests
     private const string Id = "0123456789abcdefghijklmno";
 
     [Test]
-    public void A_connection_without_certificate_is_nobody() => Assert.That(PeerIdentity.Of(null), Is.Null);
+    public void A_connection_without_certificate_is_anonymous() => Assert.That(PeerIdentity.Of(null), Is.Null);
 
     [Test]
     public void A_subject_is_read_back()
@@ -27,6 +27,6 @@ public sealed class PeerIdentityTests
     [TestCase("CN=" + Id + ", OU=swarm-worker, O=" + Id + ", C=DE")]
     [TestCase("CN=" + Id + "+OU=swarm-worker, O=" + Id)]
     [TestCase("CN=swarm-ca")]
-    public void A_subject_of_any_other_shape_is_nobody(string subject) =>
+    public void A_malformed_subject_has_no_identity(string subject) =>
         Assert.That(CertificateNames.Parse(new X500DistinguishedName(subject)), Is.Null);
 }

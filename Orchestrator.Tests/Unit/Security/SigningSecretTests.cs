@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Security;
 
 public sealed class SigningSecretTests
 {
-    /// <summary>The example of Standard Webhooks, which its libraries are tested with.</summary>
+    /// <summary>Uses the test vector of the Standard Webhooks libraries.</summary>
     [Test]
     public void The_signature_is_that_of_Standard_Webhooks() => Assert.That(
         SigningSecret.Sign(
@@ -14,12 +14,12 @@ public sealed class SigningSecretTests
         Is.EqualTo("v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="));
 
     [Test]
-    public void A_new_secret_is_one() => Assert.That(SigningSecret.IsOne(SigningSecret.New(IdSource.Secure)));
+    public void A_new_secret_is_valid() => Assert.That(SigningSecret.IsOne(SigningSecret.New(IdSource.Secure)));
 
     [TestCase("")]
     [TestCase("whsec_")]
     [TestCase("whsec_dG9vIHNob3J0")]
     [TestCase("whsec_not base64, but long enough for one")]
     [TestCase("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")]
-    public void What_no_receiver_could_check_is_none(string text) => Assert.That(SigningSecret.IsOne(text), Is.False);
+    public void A_malformed_secret_is_invalid(string text) => Assert.That(SigningSecret.IsOne(text), Is.False);
 }

@@ -24,7 +24,7 @@ public sealed class TlsPolicyTests
 
     [TestCase(NodeRole.Worker)]
     [TestCase(NodeRole.Manager)]
-    public async Task Nodes_of_one_cluster_know_each_other(NodeRole role, CancellationToken ct)
+    public async Task Nodes_of_one_cluster_authenticate_each_other(NodeRole role, CancellationToken ct)
     {
         using var node = pki.Node(role);
         using var manager = pki.Manager();
@@ -37,7 +37,7 @@ public sealed class TlsPolicyTests
     }
 
     [Test]
-    public async Task A_joining_host_is_accepted_as_nobody(CancellationToken ct)
+    public async Task A_joining_host_is_accepted_as_anonymous(CancellationToken ct)
     {
         using var manager = pki.Manager();
         await using var server = new TlsServer(new LiveIdentity(manager), Clock);
@@ -71,7 +71,7 @@ public sealed class TlsPolicyTests
     }
 
     [Test]
-    public async Task A_worker_that_plays_manager_is_refused(CancellationToken ct)
+    public async Task A_worker_that_impersonates_a_manager_is_rejected(CancellationToken ct)
     {
         using var worker = pki.Worker();
         await using var server = new TlsServer(new LiveIdentity(worker), Clock);
@@ -130,7 +130,7 @@ public sealed class TlsPolicyTests
     {
         using var manager = pki.Manager();
         await using var server = new TlsServer(new LiveIdentity(manager), Clock);
-        var options = Anyone();
+        var options = TrustAnyServer();
         options.EnabledSslProtocols = SslProtocols.Tls12;
         await using var stream = await TcpStream(server, ct);
         Assert.That(
@@ -201,10 +201,10 @@ public sealed class TlsPolicyTests
     {
         using var manager = pki.Manager();
         await using var server = new TlsServer(new LiveIdentity(manager), Clock);
-        var options = Anyone();
+        var options = TrustAnyServer();
         options.ClientCertificateContext = SslStreamCertificateContext.Create(node.Certificate, null, offline: true);
         await using var stream = await TcpStream(server, ct);
-        // In TLS 1.3 the client is done before the server has seen its certificate: the refusal comes with a read.
+        // In TLS 1.3 the client finishes before the server checks its certificate, so only a read sees the rejection.
         var failure = await Assert.CatchAsync(async () =>
         {
             await stream.AuthenticateAsClientAsync(options, ct);
@@ -215,7 +215,7 @@ public sealed class TlsPolicyTests
         return server.Refusals.Single().Problem;
     }
 
-    private static SslClientAuthenticationOptions Anyone() => new()
+    private static SslClientAuthenticationOptions TrustAnyServer() => new()
     {
         TargetHost = "anyone",
         RemoteCertificateValidationCallback = (_, shown, _, _) => shown is not null,

@@ -9,7 +9,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Tests.Unit.Security;
 
-/// <summary>Accepts handshakes on a port of the loopback, one after the other, and tells how each went.</summary>
+/// <summary>Accepts TLS handshakes on a loopback port, one at a time, and reports each outcome.</summary>
 internal sealed class TlsServer : IAsyncDisposable
 {
     private readonly TcpListener listener = new(IPAddress.Loopback, 0);

@@ -14,7 +14,7 @@ public sealed class ValidityTests
         Assert.That(HundredDays.RenewAt(chance), Is.EqualTo(TestPki.Now.AddDays(day)).Within(TimeSpan.FromSeconds(1)));
 
     [Test]
-    public void Both_ends_count()
+    public void The_validity_period_includes_both_ends()
     {
         Assert.That(HundredDays.Contains(HundredDays.NotBefore) && HundredDays.Contains(HundredDays.NotAfter));
         Assert.That(HundredDays.Contains(HundredDays.NotBefore.AddTicks(-1)), Is.False);

@@ -6,9 +6,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>
-/// <see cref="RecordSerializer"/> for the records of the tests, and for what the product writes only inside of records.
-/// </summary>
+/// <summary>A <see cref="RecordSerializer"/> for test records and for types that occur only inside records.</summary>
 internal static class AnySerializer
 {
     private static readonly IFormatterResolver Resolver = CompositeResolver.Create(

@@ -5,58 +5,58 @@ using ForAll = FsCheck.NUnit.PropertyAttribute;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>Whatever the value is, it comes back.</summary>
+/// <summary>Every value survives a serialization round trip.</summary>
 public sealed class FormatterPropertyTests
 {
     [ForAll(MaxTest = 1000, Replay = SeededProperties.Replay)]
     public void Integers(long a, ulong b, int c, uint d)
     {
         // FsCheck's numbers are small: the multiplications spread them over all sizes.
-        AssertReturns(a * 0x12345678ABCDEF);
-        AssertReturns(b * 0x12345678ABCDEF);
-        AssertReturns(c * 0x1234567);
-        AssertReturns(d * 0x1234567);
-        AssertReturns((short)(c * 0x123));
-        AssertReturns((ushort)(c * 0x123));
-        AssertReturns((sbyte)(c * 13));
-        AssertReturns((byte)(c * 13));
+        AssertRoundTrips(a * 0x12345678ABCDEF);
+        AssertRoundTrips(b * 0x12345678ABCDEF);
+        AssertRoundTrips(c * 0x1234567);
+        AssertRoundTrips(d * 0x1234567);
+        AssertRoundTrips((short)(c * 0x123));
+        AssertRoundTrips((ushort)(c * 0x123));
+        AssertRoundTrips((sbyte)(c * 13));
+        AssertRoundTrips((byte)(c * 13));
     }
 
     [ForAll(Replay = SeededProperties.Replay)]
     public void Numbers_with_fractions_and_booleans(double number, bool flag)
     {
-        AssertReturns(number);
-        AssertReturns(flag);
+        AssertRoundTrips(number);
+        AssertRoundTrips(flag);
     }
 
     [ForAll(Replay = SeededProperties.Replay)]
     public void Strings(string? text)
     {
-        // A string with half a surrogate pair has no UTF-8.
+        // A lone surrogate cannot be encoded as UTF-8.
         var valid = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text ?? ""));
-        AssertReturns(valid);
-        AssertReturns(new TaskId(valid));
+        AssertRoundTrips(valid);
+        AssertRoundTrips(new TaskId(valid));
     }
 
     [ForAll(MaxTest = 1000, Replay = SeededProperties.Replay)]
     public void Moments_and_durations(DateTimeOffset moment, TimeSpan duration, ushort ticks)
     {
         var precise = moment.UtcTicks < DateTimeOffset.MaxValue.UtcTicks - ticks ? moment.AddTicks(ticks) : moment;
-        AssertReturns(precise);
-        AssertReturns(duration);
+        AssertRoundTrips(precise);
+        AssertRoundTrips(duration);
     }
 
     [ForAll(Replay = SeededProperties.Replay)]
     public void Nullable_values(int? number, DateTimeOffset? moment, bool? flag)
     {
-        AssertReturns(number);
-        AssertReturns(moment);
-        AssertReturns(flag);
-        AssertReturns(number is { } n ? (DayOfWeek)(n % 7) : (DayOfWeek?)null);
+        AssertRoundTrips(number);
+        AssertRoundTrips(moment);
+        AssertRoundTrips(flag);
+        AssertRoundTrips(number is { } n ? (DayOfWeek)(n % 7) : (DayOfWeek?)null);
     }
 
     [ForAll(Replay = SeededProperties.Replay)]
-    public void Enums_with_and_without_a_name(int number) => AssertReturns((TaskState)number);
+    public void Enums_with_and_without_a_name(int number) => AssertRoundTrips((TaskState)number);
 
     [ForAll(Replay = SeededProperties.Replay)]
     public void Binary_data(byte[]? bytes)
@@ -67,13 +67,13 @@ public sealed class FormatterPropertyTests
     }
 
     [ForAll(Replay = SeededProperties.Replay)]
-    public void Arrays(int?[]? items) => AssertReturns(ImmutableArray.Create(items ?? []));
+    public void Arrays(int?[]? items) => AssertRoundTrips(ImmutableArray.Create(items ?? []));
 
     [ForAll(Replay = SeededProperties.Replay)]
     public void String_maps(Dictionary<int, int> items)
     {
         var map = items.ToImmutableSortedDictionary(i => $"k{i.Key}", i => $"{i.Value}", StringComparer.Ordinal);
-        AssertReturns(map);
+        AssertRoundTrips(map);
         var otherOrder = map.WithComparers(StringComparer.OrdinalIgnoreCase);
         Assert.That(AnySerializer.Serialize(otherOrder), Is.EqualTo(AnySerializer.Serialize(map)));
     }
@@ -83,7 +83,7 @@ public sealed class FormatterPropertyTests
     {
         var valid = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(kind ?? ""));
         var item = new GenericResource { Kind = valid, Count = count };
-        AssertReturns(item);
+        AssertRoundTrips(item);
         var back = AnySerializer.Deserialize<NodeResources>(AnySerializer.Serialize(
             new NodeResources { NanoCpus = cpus, MemoryBytes = memory, Generic = [item, item] }));
         Assert.That((back.NanoCpus, back.MemoryBytes), Is.EqualTo((cpus, memory)));
@@ -93,12 +93,12 @@ public sealed class FormatterPropertyTests
     [ForAll(Replay = SeededProperties.Replay)]
     public void Unions(ulong number)
     {
-        AssertReturns<ManagerMessage>(new StatusReceipt { Number = number });
-        AssertReturns<ManagerMessage>(new NodeRemoved());
-        AssertReturns<AgentMessage>(new AgentHeartbeat());
+        AssertRoundTrips<ManagerMessage>(new StatusReceipt { Number = number });
+        AssertRoundTrips<ManagerMessage>(new NodeRemoved());
+        AssertRoundTrips<AgentMessage>(new AgentHeartbeat());
     }
 
-    private static void AssertReturns<T>(T value)
+    private static void AssertRoundTrips<T>(T value)
     {
         var bytes = AnySerializer.Serialize(value);
         var back = AnySerializer.Deserialize<T>(bytes);

@@ -21,7 +21,7 @@ public sealed class FrameStreamTests
     }
 
     [Test]
-    public async Task A_frame_is_its_length_highest_byte_first_and_the_message()
+    public async Task A_frame_is_a_big_endian_length_followed_by_the_message()
     {
         var stream = new MemoryStream();
         await FrameStream.WriteFrameAsync<AgentMessage>(stream, new AgentHeartbeat(), default);

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>Bytes from outside give a value or an InvalidDataException, and cost no more than they are worth.</summary>
+/// <summary>Untrusted input yields a value or an InvalidDataException, with bounded memory and stack use.</summary>
 public sealed class HostileInputTests
 {
     private const int Rounds = 20_000;
@@ -47,7 +47,7 @@ public sealed class HostileInputTests
     }
 
     [Test]
-    public void Every_shorter_piece_of_a_value_is_refused()
+    public void Every_truncated_value_is_rejected()
     {
         foreach (var (bytes, reader) in Valid())
         {
@@ -108,9 +108,9 @@ public sealed class HostileInputTests
     }
 
     [Test]
-    public void Promises_of_much_data_allocate_little()
+    public void Huge_declared_lengths_allocate_little()
     {
-        // Arrays that each promise all that is left, one inside the other: 200 KB of input.
+        // 200 KB of nested arrays, each of which declares a huge length.
         var input = new byte[200_000];
         for (var i = 0; i + 6 <= 600; i += 6)
         {
@@ -143,7 +143,7 @@ public sealed class HostileInputTests
         return random.Next(4) == 0 ? bytes[..random.Next(bytes.Length)] : bytes;
     }
 
-    /// <summary>1 when the bytes were refused as they should be; any other exception fails the test.</summary>
+    /// <summary>Returns 1 if the bytes are rejected, 0 if they are read. Any other exception fails the test.</summary>
     private static int Feed(Action<byte[]> reader, byte[] bytes)
     {
         try

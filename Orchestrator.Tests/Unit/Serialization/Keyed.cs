@@ -5,7 +5,7 @@ using Orchestrator.Tests.Unit.Rules;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>What the attributes say about a type, found without the code under test.</summary>
+/// <summary>Reads MessagePack attributes by reflection, independently of the code under test.</summary>
 internal static class Keyed
 {
     /// <summary>Every record of the product that is written as MessagePack.</summary>
@@ -28,7 +28,7 @@ internal static class Keyed
 
     public static int KeyOf(PropertyInfo member) => member.GetCustomAttribute<KeyAttribute>()!.IntKey!.Value;
 
-    /// <summary>Types of what the record itself holds, of each item and of each member of a union.</summary>
+    /// <summary>The record's member types, with nullables, arrays and unions unwrapped.</summary>
     public static IEnumerable<Type> PartsOf(Type record) => MembersOf(record)
         .Select(member => Nullable.GetUnderlyingType(member.PropertyType) ?? member.PropertyType)
         .Select(type => ItemOf(type) ?? type)

@@ -21,7 +21,7 @@ public sealed class ModelRoundTripTests
     }
 
     [TestCaseSource(nameof(Records))]
-    public void Every_record_comes_back_as_its_initializers_make_it(Type record)
+    public void Every_record_round_trips_with_its_default_values(Type record)
     {
         var value = Activator.CreateInstance(record)!;
         foreach (var member in Keyed.MembersOf(record).Where(Rules.IsRequired))

@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Serialization;
 /// <summary>Debian's python3-msgpack as a second implementation of the format.</summary>
 internal static class PythonPeer
 {
-    private const string Python = "/usr/bin/python3"; // the one that apt's packages belong to
+    private const string Python = "/usr/bin/python3"; // The interpreter that sees apt's packages.
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
 
     public static JsonNode? Describe(byte[] packed) => JsonNode.Parse(Run("describe", packed));
@@ -49,7 +49,7 @@ internal static class PythonPeer
         }
         catch (IOException)
         {
-            // The script ended before it read everything: its exit code and its words say why.
+            // The script exited before reading all input. The caller reports its exit code and stderr.
         }
     }
 }

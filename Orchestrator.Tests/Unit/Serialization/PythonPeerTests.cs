@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>What we write another implementation reads, and the other way round.</summary>
+/// <summary>Interoperability with Python's MessagePack implementation, in both directions.</summary>
 public sealed class PythonPeerTests
 {
     [Test]

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>What every record must keep to, so that its data survives.</summary>
+/// <summary>Rules that every record must follow to survive serialization.</summary>
 public sealed class RecordRulesTests
 {
     private static IEnumerable<Type> Records => Keyed.Records;

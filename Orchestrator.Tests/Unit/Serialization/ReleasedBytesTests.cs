@@ -6,8 +6,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Tests.Unit.Serialization;
 
 /// <summary>
-/// <c>records.txt</c> holds what earlier versions wrote: logs, snapshots and older nodes are full of it. Whoever reads it
-/// writes the same again, but for slots that came since. Lines are added, never changed.
+/// <c>records.txt</c> holds bytes of earlier releases, as found in logs, in snapshots and on older nodes. Reading and
+/// rewriting them must give the same bytes, except for slots added since. Only add lines; never change them.
 /// </summary>
 public sealed class ReleasedBytesTests
 {

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>Questions about a property that the rules for records ask.</summary>
+/// <summary>Reflection helpers for the record rule tests.</summary>
 internal static class Rules
 {
     public static bool IsRequired(PropertyInfo member) => member.IsDefined(typeof(RequiredMemberAttribute));

@@ -3,14 +3,14 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>Builds values with every member set, each to something else: a new member is covered by itself.</summary>
+/// <summary>Builds values with a different value in every member. New members are covered automatically.</summary>
 internal sealed class SampleValue(int seed = 0)
 {
     private int counter = seed;
 
     public static T Of<T>(int seed = 0) => (T)new SampleValue(seed).Make(typeof(T));
 
-    /// <summary>For a union: one of its members, another one each time.</summary>
+    /// <summary>For a union, successive calls pick different subtypes.</summary>
     public object Make(Type type)
     {
         var n = ++counter;
@@ -62,7 +62,7 @@ internal sealed class SampleValue(int seed = 0)
         return record;
     }
 
-    /// <summary>The opposite of the initializer, when there are only two values.</summary>
+    /// <summary>For a boolean member, the opposite of its default. Null for other types.</summary>
     private static object? SetBool(PropertyInfo member, object record) =>
         member.PropertyType == typeof(bool) ? !(bool)member.GetValue(record)! : null;
 

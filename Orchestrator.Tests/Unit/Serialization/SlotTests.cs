@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>Versions talk to each other: slots may be missing, nil, or unknown.</summary>
+/// <summary>Compatibility between versions: slots may be missing, nil, or unknown.</summary>
 public sealed class SlotTests
 {
     [TestCase("90", Description = "none")]

@@ -138,7 +138,7 @@ public sealed class SpecBytesTests
     [TestCase("c70cff000000008000000000000000", Description = "before the year 1")]
     [TestCase("d60000000000", Description = "another extension")]
     [TestCase("c705ff0000000000", Description = "a length that no timestamp has")]
-    public void What_is_no_timestamp_is_refused(string hex) =>
+    public void An_invalid_timestamp_is_rejected(string hex) =>
         Assert.That(() => Read<DateTimeOffset>(hex), Throws.TypeOf<InvalidDataException>());
 
     private static void AssertBytes<T>(T value, string hex)

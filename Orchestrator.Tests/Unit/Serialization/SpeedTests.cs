@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.Harness;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>A snapshot holds a million tasks.</summary>
+/// <summary>Serialization speed and allocations, which matter because a snapshot can hold a million tasks.</summary>
 public sealed class SpeedTests
 {
     private static readonly TaskStatus Small = SampleValue.Of<TaskStatus>() with { Ports = [], Container = null };

@@ -5,7 +5,7 @@ using Orchestrator.Generator;
 
 namespace Orchestrator.Tests.Unit.Serialization;
 
-/// <summary>A type that cannot be written does not compile, or says so the first time, in words that name it.</summary>
+/// <summary>An unserializable type fails to compile, or throws on first use. The error names the type.</summary>
 public sealed class UnfitTypeTests
 {
     private static readonly MetadataReference[] References =
@@ -37,7 +37,7 @@ public sealed class UnfitTypeTests
             Has.Some.Contains("Case must be a sealed record"));
 
     [Test]
-    public void What_can_be_written_compiles() =>
+    public void Serializable_types_compile() =>
         Assert.That(
             ErrorsOf("""
                 [MessagePackObject] public sealed record Outer { [Key(1)] public required Inner One { get; init; } }
@@ -52,7 +52,7 @@ public sealed class UnfitTypeTests
 
     [Test]
     public void A_subtype_without_a_tag_is_refused() =>
-        AssertRefused<AgentMessage>(new Stranger(), "has no [Union] tag");
+        AssertRefused<AgentMessage>(new UntaggedMessage(), "has no [Union] tag");
 
     [Test]
     public void A_null_is_refused_where_no_member_holds_it()
@@ -66,7 +66,7 @@ public sealed class UnfitTypeTests
     private static void AssertRefused<T>(T value, string reason) => Assert.That(
         () => RecordSerializer.Serialize(value), Throws.TypeOf<NotSupportedException>().With.Message.Contains(reason));
 
-    /// <summary>What the compiler says of the source, beside a hierarchy and a record without attributes.</summary>
+    /// <summary>Compiles the source together with a union and a record without attributes.</summary>
     private static string[] ErrorsOf(string source)
     {
         var text = $"""
@@ -77,7 +77,7 @@ public sealed class UnfitTypeTests
             """;
         const string Usings = "global using System.Collections.Immutable; global using MessagePack;";
         var compilation = CSharpCompilation.Create(
-            typeof(UnfitTypeTests).Assembly.GetName().Name, // the product shows its formatters to the tests only
+            typeof(UnfitTypeTests).Assembly.GetName().Name, // formatters are visible only to the test assembly
             [CSharpSyntaxTree.ParseText(text, path: "Unfit.cs"), CSharpSyntaxTree.ParseText(Usings)],
             References,
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
@@ -88,5 +88,5 @@ public sealed class UnfitTypeTests
 
     private sealed record Plain;
 
-    private sealed record Stranger : AgentMessage;
+    private sealed record UntaggedMessage : AgentMessage;
 }

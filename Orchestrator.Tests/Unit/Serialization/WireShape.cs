@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 namespace Orchestrator.Tests.Unit.Serialization;
 
 /// <summary>
-/// The MessagePack form of a value as JSON, built from the attributes alone: a second opinion on the formatters,
-/// and the comparison of values whose records hold arrays. Timestamps are <c>{"timestamp": [seconds, nanoseconds]}</c>,
+/// The MessagePack form of a value as JSON, built from the attributes alone. Used to cross-check the formatters
+/// and to compare records that hold arrays. Timestamps are <c>{"timestamp": [seconds, nanoseconds]}</c>,
 /// binary data <c>{"hex": "…"}</c>, maps <c>{"map": [[key, value], …]}</c>.
 /// </summary>
 internal static class WireShape

@@ -7,7 +7,7 @@ public sealed class CrashLoopTests
 {
     [TestCase(2, null)]
     [TestCase(3, "crash loop: 3 failures in a row, next start at 12:34:56 UTC; last: task: non-zero exit (137): out of memory")]
-    public void A_task_that_waits_after_failures_in_a_row_says_so(int failures, string? expected)
+    public void A_task_reports_a_crash_loop_after_consecutive_failures(int failures, string? expected)
     {
         var plane = new ControlPlane();
         var id = plane.AddService("web", 0);

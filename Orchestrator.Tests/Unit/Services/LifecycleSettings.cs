@@ -3,7 +3,7 @@ using Orchestrator.Tests.Unit.Scheduling;
 
 namespace Orchestrator.Tests.Unit.Services;
 
-/// <summary>What the settings of a service in a story of its life mean; those of its placement are <see cref="StorySettings"/>.</summary>
+/// <summary>Service settings in lifecycle scenarios. For placement, see <see cref="StorySettings"/>.</summary>
 internal static class LifecycleSettings
 {
     public static ServiceSpec Apply(ServiceSpec spec, (string Key, string Value) setting)
@@ -54,7 +54,7 @@ internal static class LifecycleSettings
     private static ServiceSpec With(ServiceSpec spec, Func<RestartPolicy, RestartPolicy> change) =>
         spec with { Template = spec.Template with { Restart = change(spec.Template.Restart ?? new()) } };
 
-    /// <summary>The story finds the version by the name.</summary>
+    /// <summary>The scenario runner resolves the secret's version by name.</summary>
     private static ServiceSpec With(ServiceSpec spec, FileReference secret) => spec with
     {
         Template = spec.Template with { Container = spec.Template.Container with { Secrets = [secret] } },

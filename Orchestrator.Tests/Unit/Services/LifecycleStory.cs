@@ -10,21 +10,22 @@ using Orchestrator.Tests.Unit.Builders;
 namespace Orchestrator.Tests.Unit.Services;
 
 /// <summary>
-/// Prose, commands behind <c>&gt;</c>, and below each what happened, with the seconds since the story began.
+/// Runs a scenario file: prose, and <c>&gt;</c> commands, each followed by its events with the elapsed seconds.
 /// <list type="bullet">
 /// <item><c>node NAME label.zone=a availability=drain state=down …</c> adds a node or changes it; <c>leave NAME</c> removes it</item>
-/// <item><c>cluster label.NAME=VALUE …</c> changes its settings</item>
+/// <item><c>cluster label.NAME=VALUE …</c> changes the cluster settings</item>
 /// <item><c>image NAME [prepares=3] [fails|completes|rejects]=AFTER [says="out of memory"] [stops=2] [unready=true]</c>: what its tasks do, in seconds</item>
 /// <item><c>service NAME replicas=3 mode=global|job|global-job …</c>, <c>update NAME …</c>: see <see cref="LifecycleSettings"/>;
-/// <c>secret NAME</c> makes it, or its next version; <c>rollback NAME</c>, <c>promote NAME</c>, <c>abort NAME</c>, <c>remove NAME</c></item>
-/// <item><c>kill NAME.SLOT</c>: its process ends with an error; <c>delete NAME.SLOT</c>: a user deletes the pod</item>
-/// <item><c>reboot NODE</c>: a reboot has ended the node's running tasks, and the node says so</item>
+/// <c>secret NAME</c> creates or rotates a secret;
+/// <c>rollback NAME</c>, <c>promote NAME</c>, <c>abort NAME</c>, <c>remove NAME</c></item>
+/// <item><c>kill NAME.SLOT</c>: the task's process fails; <c>delete NAME.SLOT</c>: a user deletes the pod</item>
+/// <item><c>reboot NODE</c>: the node reports that a reboot ended its running tasks</item>
 /// <item><c>deploy NAME …</c>: an update that is part of a deployment</item>
-/// <item><c>fence NODE</c>: the node has stopped its exclusive tasks by itself, and says so</item>
-/// <item><c>leader</c>: another manager leads, and knows what is written only</item>
-/// <item><c>away SECONDS</c>: no manager leads, and time goes on; <c>run SECONDS</c>: all does what it does</item>
+/// <item><c>fence NODE</c>: the node reports that it stopped its exclusive tasks</item>
+/// <item><c>leader</c>: a leader change; the new leader knows only the stored state</item>
+/// <item><c>away SECONDS</c>: time passes without a leader; <c>run SECONDS</c>: controllers and agents run</item>
 /// <item><c>format NUMBER</c>: the managers are upgraded to that log format</item>
-/// <item><c>tasks NAME</c>: all that are known, the newest of a slot first</item>
+/// <item><c>tasks NAME</c>: lists the service's tasks, newest first within a slot</item>
 /// </list>
 /// </summary>
 internal sealed class LifecycleStory
@@ -32,7 +33,7 @@ internal sealed class LifecycleStory
     private readonly ControlPlane _plane = new();
     private readonly DateTimeOffset _began;
     private readonly Dictionary<string, ImageLife> _images = [];
-    private readonly Dictionary<string, string> _told = [];
+    private readonly Dictionary<string, string> _shown = [];
     private readonly Dictionary<TaskId, DateTimeOffset> _stopping = [];
     private readonly StringBuilder _output = new();
 
@@ -77,7 +78,7 @@ internal sealed class LifecycleStory
             case ["leader"]: _plane.ChangeLeader(); break;
             case ["away", var seconds]: _plane.Advance(Seconds(seconds)); break;
             case ["run", var seconds]: Run(_plane.Now + Seconds(seconds)); break;
-            case ["tasks", var name]: TellTasks(Id(name)); break;
+            case ["tasks", var name]: PrintTasks(Id(name)); break;
             default: throw new FormatException($"no such command: {string.Join(' ', words)}");
         }
     }
@@ -151,7 +152,7 @@ internal sealed class LifecycleStory
             do
             {
                 wakeAt = _plane.Settle();
-                Tell();
+                PrintChanges();
             }
             while (StepAgents());
             var next = _plane.State.Tasks.Values.Select(NextOf).Append(wakeAt).Where(at => at > _plane.Now).Min();
@@ -174,7 +175,7 @@ internal sealed class LifecycleStory
     private bool IsAlive(ServiceTask task) => task.NodeId is { } node && !task.Status.State.IsTerminal()
         && _plane.State.Node(node)?.Status.State == NodeState.Ready;
 
-    /// <summary>When the task does its next step by itself; null: at once, or never.</summary>
+    /// <summary>When the task next changes state by itself; null: immediately, or never.</summary>
     private DateTimeOffset? NextOf(ServiceTask task)
     {
         if (!IsAlive(task))
@@ -209,10 +210,10 @@ internal sealed class LifecycleStory
     private ImageLife LifeOf(ServiceTask task) =>
         _images.GetValueOrDefault(_plane.State.SpecOf(task).Template.Container.Image, new ImageLife());
 
-    /// <summary>What is otherwise than it was told; equal words are said once for all.</summary>
-    private void Tell()
+    /// <summary>Prints the changes since the last call. Tasks with the same message share one line.</summary>
+    private void PrintChanges()
     {
-        var news = new List<(string What, string Who)>();
+        var events = new List<(string What, string Who)>();
         foreach (var service in _plane.State.Services.Values)
         {
             Note(service.Key, service.UpdateStatus is { } status ? $"{service.Spec.Name} {status.State}: {status.Message}" : "", "");
@@ -221,42 +222,42 @@ internal sealed class LifecycleStory
                     + (run.Message.Length > 0 ? $": {run.Message}" : ""), "");
         }
         foreach (var task in _plane.State.Tasks.Values.OrderBy(task => task.Slot).ThenBy(task => task.OnlyNode?.Value).ThenBy(task => task.Meta.CreatedAt))
-            if (WordsOf(task) is { Length: > 0 } words)
+            if (Describe(task) is { Length: > 0 } words)
                 Note(task.Key, words, NameOf(task) + (task.NodeId is { } node && task.OnlyNode is null ? $" on {node}" : ""));
-        foreach (var told in news.GroupBy(line => line.What, line => line.Who))
-            _output.Append(CultureInfo.InvariantCulture, $"  {(_plane.Now - _began).TotalSeconds:0.###}s {told.Key}")
-                .Append(told.First().Length > 0 ? $": {string.Join(", ", told)}" : "").Append('\n');
+        foreach (var group in events.GroupBy(line => line.What, line => line.Who))
+            _output.Append(CultureInfo.InvariantCulture, $"  {(_plane.Now - _began).TotalSeconds:0.###}s {group.Key}")
+                .Append(group.First().Length > 0 ? $": {string.Join(", ", group)}" : "").Append('\n');
 
         void Note(string key, string what, string who)
         {
-            if (_told.GetValueOrDefault(key, "") == what)
+            if (_shown.GetValueOrDefault(key, "") == what)
                 return;
-            _told[key] = what;
+            _shown[key] = what;
             if (what.Length > 0)
-                news.Add((what, who));
+                events.Add((what, who));
         }
     }
 
-    private string WordsOf(ServiceTask task)
+    private string Describe(ServiceTask task)
     {
         var image = _plane.State.SpecOf(task).Template.Container.Image;
         return task.Status switch
         {
             { State: TaskState.Pending, Error.Length: > 0 } status when task.Desired <= TaskState.Complete => $"waits ({status.Error})",
             { State: TaskState.Running } when task.Desired > TaskState.Complete =>
-                task.Eviction is { } eviction ? $"is stopped ({eviction.Reason})" : _told.GetValueOrDefault(task.Key, ""),
+                task.Eviction is { } eviction ? $"is stopped ({eviction.Reason})" : _shown.GetValueOrDefault(task.Key, ""),
             { State: TaskState.Running } => $"runs {image}" + string.Concat(ServiceFiles.Of(_plane.State, _plane.State.SpecOf(task))
                 .Select(file => $" with {file.Name} {file.Number}")),
             { State: TaskState.Complete } => "completed",
             { State: TaskState.Failed } status => $"failed ({status.Error})",
             { State: TaskState.Rejected } status => $"was rejected ({status.Error})",
-            { State: TaskState.Shutdown } when _told.ContainsKey(task.Key) => "stopped",
+            { State: TaskState.Shutdown } when _shown.ContainsKey(task.Key) => "stopped",
             { State: TaskState.Orphaned } status => $"is given up ({status.Message})",
-            _ => _told.GetValueOrDefault(task.Key, ""),
+            _ => _shown.GetValueOrDefault(task.Key, ""),
         };
     }
 
-    private void TellTasks(ServiceId id)
+    private void PrintTasks(ServiceId id)
     {
         foreach (var task in _plane.State.TasksOf(id).Values.OrderBy(task => task.Run).ThenBy(NameOf, StringComparer.Ordinal)
             .ThenByDescending(task => task.Meta.CreatedAt))
@@ -276,22 +277,22 @@ internal sealed class LifecycleStory
     private static TimeSpan Seconds(string text) => TimeSpan.FromSeconds(double.Parse(text, CultureInfo.InvariantCulture));
 }
 
-/// <summary>What the tasks of an image do by themselves.</summary>
+/// <summary>The simulated behavior of an image's tasks.</summary>
 internal sealed record ImageLife
 {
     public TimeSpan Prepares { get; init; }
 
-    /// <summary>How long it runs; null for ever.</summary>
+    /// <summary>How long a task runs; null: forever.</summary>
     public TimeSpan? Ends { get; init; }
 
     public TaskState End { get; init; }
 
     public string Problem { get; init; } = "";
 
-    /// <summary>How long it takes to stop.</summary>
+    /// <summary>How long a task takes to stop.</summary>
     public TimeSpan Stops { get; init; }
 
-    /// <summary>It runs, but never passes its readiness probe.</summary>
+    /// <summary>The task runs but never passes its readiness probe.</summary>
     public bool IsUnready { get; init; }
 
     public static ImageLife Apply(ImageLife life, (string Key, string Value) setting) => setting.Key switch

@@ -3,9 +3,7 @@ using Orchestrator.Tests.Unit.Rules;
 
 namespace Orchestrator.Tests.Unit.Services;
 
-/// <summary>
-/// Every story of a service's life in <c>Testdata</c>, to the letter. <c>REWRITE=1</c> writes them anew, to be reviewed.
-/// </summary>
+/// <summary>Checks the lifecycle scenarios in <c>Testdata</c>. <c>REWRITE=1</c> regenerates them for review.</summary>
 public sealed class LifecycleStoryTests
 {
     private static readonly string[] Folders = ["replicated", "global", "jobs", "update", "restart", "reaper", "node"];
@@ -18,7 +16,7 @@ public sealed class LifecycleStoryTests
         Tests.Unit.Builders.Stories.Check(folder, name, LifecycleStory.Play);
 
     [Test]
-    public void The_table_of_what_is_kept_of_swarm_mode_names_each_story() => Assert.That(
+    public void The_swarm_mode_compatibility_table_lists_every_scenario() => Assert.That(
         Regex.Matches(File.ReadAllText(Path.Combine(SourceTree.RootDirectory, "docs/internals/services.md")), @"`([a-z]+/[a-z]+)\.txt`")
             .Select(match => match.Groups[1].Value).Distinct(),
         Is.EquivalentTo(Folders.SelectMany(folder => Tests.Unit.Builders.Stories.Names(folder).Select(name => $"{folder}/{name}"))));

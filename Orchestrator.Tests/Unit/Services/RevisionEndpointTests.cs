@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Services;
 
-/// <summary>What a service was, what it would become, and the ways back and on.</summary>
+/// <summary>Revision history, change preview, rollback, promote and abort.</summary>
 public sealed class RevisionEndpointTests
 {
     private const string Web = "/swarmnet/v1/services/web";
@@ -39,7 +39,7 @@ public sealed class RevisionEndpointTests
     }
 
     [Test]
-    public async Task A_change_is_told_before_it_is_made_and_nothing_is_written()
+    public async Task A_change_preview_writes_nothing()
     {
         var web = host.State.ServiceNamed("web")!;
         await host.AddTaskAsync(web, 1, TaskState.Running, FakeNode.Id.Value);
@@ -51,14 +51,14 @@ public sealed class RevisionEndpointTests
 
         async Task<(int Changes, int Replaced)> PlanAsync(Action<JsonNode> change)
         {
-            var answer = await host.PostAsync($"{Web}/changes", (await SpecAsync(change)).Spec);
-            Assert.That(answer.Status, Is.EqualTo(200), answer.Body);
-            return (answer.Json["Changes"]!.AsArray().Count, (int)answer.Json["Replaced"]!);
+            var response = await host.PostAsync($"{Web}/changes", (await SpecAsync(change)).Spec);
+            Assert.That(response.Status, Is.EqualTo(200), response.Body);
+            return (response.Json["Changes"]!.AsArray().Count, (int)response.Json["Replaced"]!);
         }
     }
 
     [Test]
-    public async Task Any_kept_revision_is_a_way_back()
+    public async Task Rollback_accepts_any_stored_revision()
     {
         await ChangeAsync(spec => Container(spec)["Image"] = "app:2");
         await ChangeAsync(spec => Container(spec)["Image"] = "app:3");
@@ -72,15 +72,15 @@ public sealed class RevisionEndpointTests
 
     [TestCase("promote", UpdateState.Updating)]
     [TestCase("abort", UpdateState.RollbackStarted)]
-    public async Task Somebody_decides_what_becomes_of_an_update(string verb, UpdateState then)
+    public async Task A_paused_update_can_be_promoted_or_aborted(string verb, UpdateState then)
     {
         var none = await host.PostAsync($"{Web}/{verb}?version={WebVersion}", "");
         Assert.That((none.Status, none.Message), Is.EqualTo((409, "no update of service web is in progress or paused")));
         await ChangeAsync(spec => Container(spec)["Image"] = "app:2");
         var web = host.State.ServiceNamed("web")!;
         await host.ApplyAsync(Change.Update(web with { UpdateStatus = web.UpdateStatus! with { State = UpdateState.Paused, Canary = 1 } }));
-        var told = (await host.GetAsync("/services/web")).Json["UpdateStatus"]!;
-        Assert.That(((string)told["State"]!, (int)told["Canary"]!), Is.EqualTo(("paused", 1)));
+        var status = (await host.GetAsync("/services/web")).Json["UpdateStatus"]!;
+        Assert.That(((string)status["State"]!, (int)status["Canary"]!), Is.EqualTo(("paused", 1)));
         Assert.That((await host.PostAsync($"{Web}/{verb}?version={WebVersion - 1}", "")).Message, Does.Contain("out of sequence"));
         Assert.That((await host.PostAsync($"{Web}/{verb}?version={WebVersion}", "")).Status, Is.EqualTo(200));
         Assert.That(host.State.ServiceNamed("web")!.UpdateStatus!.State, Is.EqualTo(then));
@@ -93,8 +93,8 @@ public sealed class RevisionEndpointTests
     private async Task ChangeAsync(Action<JsonNode> change)
     {
         var (spec, version) = await SpecAsync(change);
-        var answer = await host.PostAsync($"/services/web/update?version={version}", spec);
-        Assert.That(answer.Status, Is.EqualTo(200), answer.Body);
+        var response = await host.PostAsync($"/services/web/update?version={version}", spec);
+        Assert.That(response.Status, Is.EqualTo(200), response.Body);
     }
 
     private async Task<(string Spec, ulong Version)> SpecAsync(Action<JsonNode> change)

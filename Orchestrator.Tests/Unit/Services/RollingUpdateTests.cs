@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Unit.Services;
 
-/// <summary>Updates as their policies say, in a cluster whose managers all know how.</summary>
+/// <summary>Update policies, in a cluster whose log format supports them.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class RollingUpdateTests
 {
@@ -21,12 +21,12 @@ public sealed class RollingUpdateTests
     private UpdateStatus Status(ServiceId id) => plane.State.Service(id)!.UpdateStatus!;
 
     [Test]
-    public void An_image_that_cannot_be_had_stops_no_task()
+    public void An_unavailable_image_stops_no_task()
     {
         var id = Converged(3, new UpdatePolicy());
         Update(id, "broken:1");
         plane.Settle();
-        plane.Report(NewOnes(id).Single(), TaskState.Rejected, "No such image: broken:1");
+        plane.Report(NewTasks(id).Single(), TaskState.Rejected, "No such image: broken:1");
         plane.Converge();
         Assert.That(plane.Running(id).Select(task => task.Revision), Is.EqualTo(new ulong[] { 1, 1, 1 }));
         Assert.That((Status(id).State, Status(id).Message), Is.EqualTo((UpdateState.Paused,
@@ -35,7 +35,7 @@ public sealed class RollingUpdateTests
 
     [TestCase(UpdateOrder.StopFirst, 2)]
     [TestCase(UpdateOrder.StartFirst, 3)]
-    public void The_order_says_whether_old_and_new_run_together(UpdateOrder order, int fewest)
+    public void The_update_order_decides_whether_old_and_new_tasks_overlap(UpdateOrder order, int fewest)
     {
         var id = Converged(3, new UpdatePolicy { Order = order });
         Update(id, "app:2");
@@ -59,11 +59,11 @@ public sealed class RollingUpdateTests
     {
         var id = Converged(3, new UpdatePolicy());
         foreach (var task in plane.Running(id))
-            Say(task, "not ready");
+            SetError(task, "not ready");
         Update(id, "app:2");
         plane.Settle();
         Assert.That(plane.Wanted(id).Count(task => task.Revision == 1), Is.EqualTo(3), "the new one is not prepared");
-        Assert.That(NewOnes(id), Has.Length.EqualTo(1));
+        Assert.That(NewTasks(id), Has.Length.EqualTo(1));
     }
 
     [Test]
@@ -71,26 +71,26 @@ public sealed class RollingUpdateTests
     {
         var id = Converged(3, new UpdatePolicy { Delay = 10 * Second });
         Update(id, "app:2");
-        for (var step = 0; step < 60 && !NewOnes(id).Any(Runs); step++)
+        for (var step = 0; step < 60 && !NewTasks(id).Any(Runs); step++)
         {
             plane.Settle();
             plane.RunAgents();
         }
-        Say(NewOnes(id).Single(), "not ready");
+        SetError(NewTasks(id).Single(), "not ready");
         plane.Advance(60 * Second);
         plane.Converge();
-        Assert.That(NewOnes(id), Has.Length.EqualTo(1));
-        Say(NewOnes(id).Single(), "");
+        Assert.That(NewTasks(id), Has.Length.EqualTo(1));
+        SetError(NewTasks(id).Single(), "");
         plane.Advance(60 * Second);
         plane.Converge();
-        Assert.That(NewOnes(id), Has.Length.EqualTo(2));
+        Assert.That(NewTasks(id), Has.Length.EqualTo(2));
     }
 
-    private void Say(ServiceTask task, string error) =>
+    private void SetError(ServiceTask task, string error) =>
         plane.Apply(Control.Store.Change.Update(task with { Status = task.Status with { Error = error }, Meta = task.Meta.Touched(plane.Now) }));
 
     [Test]
-    public void Where_there_is_no_room_for_both_the_old_task_makes_it()
+    public void The_old_task_is_stopped_when_both_do_not_fit()
     {
         var id = Converged(3, new UpdatePolicy(), spec => spec with
         {
@@ -131,7 +131,7 @@ public sealed class RollingUpdateTests
     }
 
     [Test]
-    public void What_ends_after_that_time_is_no_failure_of_the_update()
+    public void A_failure_after_the_monitor_period_does_not_fail_the_update()
     {
         var id = Converged(1, new UpdatePolicy());
         Update(id, "app:2");
@@ -145,7 +145,7 @@ public sealed class RollingUpdateTests
     }
 
     [Test]
-    public void While_it_is_paused_old_tasks_come_back_as_they_were_and_new_slots_get_what_works()
+    public void A_paused_update_uses_the_old_revision_for_restarts_and_new_slots()
     {
         var id = Failed(new UpdatePolicy { FailureAction = FailureAction.Pause });
         plane.Report(plane.Running(id)[0], TaskState.Failed);
@@ -156,7 +156,7 @@ public sealed class RollingUpdateTests
     }
 
     [Test]
-    public void A_failed_update_goes_back_and_keeps_what_else_was_changed()
+    public void A_failed_update_rolls_back_and_keeps_other_changes()
     {
         var id = Failed(new UpdatePolicy { FailureAction = FailureAction.Rollback, Parallelism = 2 });
         AfterDelays(id);
@@ -187,29 +187,29 @@ public sealed class RollingUpdateTests
 
     [TestCase(0.5, UpdateState.Updating)]
     [TestCase(0.4, UpdateState.Paused)]
-    public void As_many_may_fail_as_the_policy_bears(double ratio, UpdateState expected)
+    public void Failures_are_tolerated_up_to_the_max_failure_ratio(double ratio, UpdateState expected)
     {
         var id = Converged(4, new UpdatePolicy { Parallelism = 2, MaxFailureRatio = ratio });
         Update(id, "app:2");
         plane.Settle();
-        foreach (var task in NewOnes(id))
+        foreach (var task in NewTasks(id))
             plane.Report(task, TaskState.Rejected, "No such image: app:2");
         plane.Settle();
         Assert.That(Status(id).State, Is.EqualTo(expected));
     }
 
     [Test]
-    public void One_that_goes_on_whatever_happens_reaches_every_slot()
+    public void An_update_with_failure_action_continue_reaches_every_slot()
     {
         var id = Converged(3, new UpdatePolicy { FailureAction = FailureAction.Continue });
         Update(id, "app:2");
         for (var slot = 1; slot <= 3; slot++)
         {
             plane.Settle();
-            plane.Report(NewOnes(id).Single(task => !task.Status.State.IsTerminal()), TaskState.Rejected, "No such image");
+            plane.Report(NewTasks(id).Single(task => !task.Status.State.IsTerminal()), TaskState.Rejected, "No such image");
         }
         plane.Settle();
-        Assert.That(NewOnes(id).Select(task => task.Slot).Distinct(), Is.EquivalentTo(new[] { 1, 2, 3 }));
+        Assert.That(NewTasks(id).Select(task => task.Slot).Distinct(), Is.EquivalentTo(new[] { 1, 2, 3 }));
         Assert.That(plane.Running(id), Has.Length.EqualTo(3), "and the old ones run until it works");
     }
 
@@ -232,21 +232,21 @@ public sealed class RollingUpdateTests
     }
 
     [Test]
-    public void The_next_leader_knows_what_failed()
+    public void The_failure_count_survives_a_leader_change()
     {
         var id = Converged(4, new UpdatePolicy { MaxFailureRatio = 0.25 });
         Update(id, "app:2");
         plane.Settle();
-        plane.Report(NewOnes(id).Single(), TaskState.Rejected, "No such image");
+        plane.Report(NewTasks(id).Single(), TaskState.Rejected, "No such image");
         AfterDelays(id);
         Assert.That(Status(id).State, Is.EqualTo(UpdateState.Updating).Or.EqualTo(UpdateState.Completed));
         Update(id, "app:3");
         plane.Settle();
-        plane.Report(NewOnes(id).Single(), TaskState.Rejected, "No such image");
+        plane.Report(NewTasks(id).Single(), TaskState.Rejected, "No such image");
         plane.Settle();
         plane.ChangeLeader();
         plane.Settle();
-        plane.Report(NewOnes(id).First(task => !task.Status.State.IsTerminal()), TaskState.Rejected, "No such image");
+        plane.Report(NewTasks(id).First(task => !task.Status.State.IsTerminal()), TaskState.Rejected, "No such image");
         plane.Settle();
         Assert.That(Status(id).State, Is.EqualTo(UpdateState.Paused), "two of four");
     }
@@ -257,7 +257,7 @@ public sealed class RollingUpdateTests
         var id = Converged(1, new UpdatePolicy { Order = UpdateOrder.StartFirst });
         Update(id, "app:2");
         plane.Settle();
-        plane.Report(NewOnes(id).Single(), TaskState.Running);
+        plane.Report(NewTasks(id).Single(), TaskState.Running);
         Update(id, "app:3");
         plane.Settle();
         Assert.That(plane.Wanted(id).Select(task => task.Revision), Is.EquivalentTo(new ulong[] { 2, 3 }));
@@ -266,7 +266,7 @@ public sealed class RollingUpdateTests
     }
 
     [Test]
-    public void A_slot_that_is_wanted_again_waits_for_its_task_that_still_stops()
+    public void A_reused_slot_waits_for_its_old_task_to_stop()
     {
         var id = Converged(1, new UpdatePolicy());
         Scale(id, 0);
@@ -289,13 +289,13 @@ public sealed class RollingUpdateTests
         return id;
     }
 
-    /// <summary>Three tasks, of which the first new one could not be prepared.</summary>
+    /// <summary>Creates a service with three replicas and an update whose first new task is rejected.</summary>
     private ServiceId Failed(UpdatePolicy policy)
     {
         var id = Converged(3, policy);
         Update(id, "app:2");
         plane.Settle();
-        plane.Report(NewOnes(id).First(), TaskState.Rejected, "No such image: app:2");
+        plane.Report(NewTasks(id).First(), TaskState.Rejected, "No such image: app:2");
         plane.Settle();
         return id;
     }
@@ -311,7 +311,7 @@ public sealed class RollingUpdateTests
         Assert.That(plane.State.Service(id), Is.Not.Null);
     }
 
-    private ServiceTask[] NewOnes(ServiceId id) => [.. plane.State.TasksOf(id).Values
+    private ServiceTask[] NewTasks(ServiceId id) => [.. plane.State.TasksOf(id).Values
         .Where(task => task.Revision == plane.State.Service(id)!.TemplateRevision && task.Desired <= TaskState.Complete)];
 
     private string Culprit(ServiceId id) =>

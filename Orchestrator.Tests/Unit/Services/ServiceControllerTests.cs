@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Services;
 public sealed class ServiceControllerTests
 {
     [Test]
-    public void A_service_is_looked_at_when_a_lost_node_has_stopped_its_exclusive_tasks()
+    public void A_service_is_reconciled_when_a_lost_node_is_fenced()
     {
         var plane = new ControlPlane();
         plane.AddNode("one");

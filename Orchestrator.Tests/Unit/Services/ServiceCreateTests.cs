@@ -128,7 +128,7 @@ public sealed class ServiceCreateTests
     }
 
     [Test]
-    public async Task Without_flags_nothing_but_the_image_is_asked_for()
+    public async Task Without_flags_the_request_sets_only_the_image()
     {
         var body = await BodyAsync([Image]);
         Assert.That(body.ToJsonString(), Is.EqualTo(
@@ -180,7 +180,7 @@ public sealed class ServiceCreateTests
     }
 
     [Test]
-    public async Task A_refused_ingress_port_brings_the_line_that_works()
+    public async Task A_refused_ingress_port_suggests_host_mode()
     {
         await using var daemon = await FakeDaemon.StartAsync();
         daemon.On("POST /services/create", """{"message":"published ports in ingress mode are not supported"}""", 501);

@@ -34,7 +34,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task Defaults_are_shown_only_to_who_asks_for_them()
+    public async Task Defaults_are_shown_only_with_insertDefaults()
     {
         await host.CreateServiceAsync("web");
         var plain = (await host.GetAsync("/services/web?insertDefaults=false")).Json["Spec"]!;
@@ -82,7 +82,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task A_new_image_makes_the_tasks_old()
+    public async Task A_new_image_makes_the_tasks_outdated()
     {
         var service = await host.CreateServiceAsync("web");
         await host.AddTaskAsync(service, 1, TaskState.Running, FakeNode.Id.Value);
@@ -94,7 +94,7 @@ public sealed class ServiceEndpointTests
     [TestCase("swarmnet.network-from", "cache", 2ul)]
     [TestCase("swarmnet.volumes-from", "cache:ro", 2ul)]
     [TestCase("swarmnet.priority", "5", 1ul)]
-    public async Task A_label_that_tells_what_is_shared_makes_the_tasks_old(string label, string value, ulong revision)
+    public async Task A_network_or_volume_sharing_label_makes_the_tasks_outdated(string label, string value, ulong revision)
     {
         await host.CreateServiceAsync("web");
         await UpdateAsync("web", spec => spec["Labels"] = new JsonObject { [label] = value });
@@ -109,9 +109,9 @@ public sealed class ServiceEndpointTests
         await UpdateAsync("web", spec => spec["Labels"] = new JsonObject { ["swarmnet.network-from"] = cache.Id.Value });
         await host.CreateServiceAsync("log");
         await UpdateAsync("log", spec => spec["Labels"] = new JsonObject { ["swarmnet.volumes-from"] = "other,Web:ro" });
-        var ring = await PostUpdateAsync("cache", spec => spec["Labels"] = new JsonObject { ["swarmnet.volumes-from"] = "log" });
-        Assert.That(ring.Status, Is.EqualTo(400));
-        Assert.That(ring.Message, Is.EqualTo(
+        var cycle = await PostUpdateAsync("cache", spec => spec["Labels"] = new JsonObject { ["swarmnet.volumes-from"] = "log" });
+        Assert.That(cycle.Status, Is.EqualTo(400));
+        Assert.That(cycle.Message, Is.EqualTo(
             "service cache cannot share resources with log, which depends on it itself: cache → log → web → cache"));
         Assert.That(host.State.Service(cache.Id)!.Revision, Is.EqualTo(1));
         var self = await host.PostAsync("/services/create",
@@ -120,7 +120,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task Saying_nothing_in_another_way_restarts_nothing()
+    public async Task Explicit_empty_or_default_values_restart_no_task()
     {
         await host.CreateServiceAsync("web");
         await UpdateAsync("web", spec =>
@@ -137,7 +137,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task Going_back_to_an_old_template_finds_its_tasks_again()
+    public async Task Restoring_an_old_template_reuses_its_template_revision()
     {
         await host.CreateServiceAsync("web");
         await UpdateAsync("web", spec => spec["TaskTemplate"]!["ContainerSpec"]!["Image"] = "app:2");
@@ -148,7 +148,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task An_update_begins_a_status_of_its_own_and_answers_with_a_body()
+    public async Task An_update_resets_the_update_status_and_returns_a_body()
     {
         var service = await host.CreateServiceAsync("web");
         await host.ApplyAsync(Change.Update(service with { UpdateStatus = new UpdateStatus { State = UpdateState.Completed } }));
@@ -162,7 +162,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task While_an_older_manager_may_lead_no_update_says_that_it_is_under_way()
+    public async Task No_update_status_is_set_while_an_older_manager_may_lead()
     {
         await using var old = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
         var service = await old.CreateServiceAsync("web");
@@ -201,7 +201,7 @@ public sealed class ServiceEndpointTests
     [TestCase("1", 500, "update out of sequence")]
     [TestCase("", 400, "invalid service version ''")]
     [TestCase("x", 400, "invalid service version 'x'")]
-    public async Task An_update_names_the_version_it_was_made_from(string version, int status, string message)
+    public async Task An_update_requires_the_current_version(string version, int status, string message)
     {
         await host.CreateServiceAsync("web");
         var spec = (await host.GetAsync("/services/web")).Json["Spec"]!.ToJsonString();
@@ -222,7 +222,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task A_removal_that_loses_a_race_is_decided_again()
+    public async Task A_removal_that_loses_a_race_is_retried()
     {
         var service = await host.CreateServiceAsync("web");
         host.Proposer.Meanwhile = () => Transaction.Of(Change.Update(service));
@@ -231,7 +231,7 @@ public sealed class ServiceEndpointTests
     }
 
     [TestCase("""{"Name":"other","TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""", "renaming services is not supported")]
-    public async Task What_cannot_change_is_refused(string spec, string message)
+    public async Task Changing_an_immutable_service_field_is_rejected(string spec, string message)
     {
         var service = await host.CreateServiceAsync("web");
         var answer = await host.PostAsync($"/services/web/update?version={service.Meta.Version}", spec);
@@ -271,7 +271,6 @@ public sealed class ServiceEndpointTests
         Assert.That(host.State.ServiceNamed("web")!.RegistryAuth, Is.EqualTo("c2VjcmV0"));
     }
 
-    /// <summary>Of ann for a.example.com, and of bob for b.example.com.</summary>
     private static readonly string[] Credentials =
     [
         new RegistryCredentials { User = "ann", Password = "x", Server = "a.example.com" }.ToHeader(),
@@ -322,7 +321,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task A_client_that_knows_no_addresses_of_ports_opens_none()
+    public async Task An_update_that_omits_HostIP_and_port_ranges_preserves_them()
     {
         await host.PostAsync("/services/create", """
             {"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"a"}},"EndpointSpec":{"Ports":[
@@ -365,7 +364,7 @@ public sealed class ServiceEndpointTests
     }
 
     [Test]
-    public async Task What_is_lost_or_stops_is_not_counted_beside_its_replacement()
+    public async Task A_lost_or_stopping_task_is_not_counted_with_its_replacement()
     {
         var service = await host.CreateServiceAsync("web", 2);
         await host.ApplyAsync(

@@ -36,7 +36,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void Failures_in_a_row_double_the_delay_and_a_stable_run_ends_the_row()
+    public void Consecutive_failures_double_the_delay_and_a_stable_run_resets_it()
     {
         var id = Converged("web", 1, spec => WithRestart(spec, new RestartPolicy { Delay = TimeSpan.FromSeconds(4) }));
         var delays = Enumerable.Range(0, 3).Select(_ => FailOnce(id)).ToArray();
@@ -63,7 +63,7 @@ public sealed class ServiceReconcilerTests
     [TestCase(RestartCondition.OnFailure, TaskState.Failed, true)]
     [TestCase(RestartCondition.OnFailure, TaskState.Rejected, true)]
     [TestCase(RestartCondition.Any, TaskState.Complete, true)]
-    public void The_restart_condition_decides_who_is_replaced(RestartCondition condition, TaskState end, bool replaced)
+    public void The_restart_condition_decides_which_tasks_are_replaced(RestartCondition condition, TaskState end, bool replaced)
     {
         var id = Converged("web", 1, spec => WithRestart(spec, new RestartPolicy { Condition = condition }));
         plane.Report(plane.Running(id)[0], end);
@@ -109,7 +109,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void A_node_that_returns_is_told_to_stop_what_was_replaced()
+    public void Replaced_tasks_are_stopped_when_their_node_returns()
     {
         var id = Converged("web", 3);
         plane.SetNodeState("a", NodeState.Down);
@@ -188,7 +188,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void A_task_that_cannot_be_prepared_is_tried_again_after_its_delay_and_not_at_once()
+    public void A_rejected_task_is_retried_only_after_its_restart_delay()
     {
         var id = plane.AddService("web", 1);
         plane.Settle();
@@ -204,7 +204,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void A_rollback_is_said_to_be_complete_when_every_task_runs_the_old_template_again()
+    public void A_rollback_completes_when_every_task_runs_the_old_template()
     {
         var id = Converged("web", 2);
         plane.UpdateService(id, spec => WithImage(spec, "app:2"), template: true);
@@ -222,7 +222,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void An_update_is_said_to_be_complete_when_every_task_runs_the_new_template()
+    public void An_update_completes_when_every_task_runs_the_new_template()
     {
         var id = Converged("web", 2);
         Update(id, spec => WithImage(spec, "app:2"));
@@ -307,7 +307,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void Old_revisions_are_forgotten_but_not_those_in_use()
+    public void Old_revisions_are_pruned_unless_in_use()
     {
         var id = Converged("web", 1);
         for (var i = 0; i < 20; i++)
@@ -320,7 +320,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void A_task_that_was_away_for_a_day_is_an_orphan()
+    public void A_task_is_orphaned_after_its_node_is_down_for_a_day()
     {
         var id = Converged("web", 1);
         var task = plane.Running(id).Single();
@@ -333,7 +333,7 @@ public sealed class ServiceReconcilerTests
 
     [TestCase(RestartCondition.None, TaskState.Failed)]
     [TestCase(RestartCondition.OnFailure, TaskState.Complete)]
-    public void What_the_policy_leaves_ended_is_not_run_again_when_its_node_is_lost(
+    public void Node_loss_does_not_restart_a_task_that_the_policy_left_stopped(
         RestartCondition condition, TaskState end)
     {
         var id = Converged("web", 1, spec => WithRestart(spec, new RestartPolicy { Condition = condition }));
@@ -347,7 +347,7 @@ public sealed class ServiceReconcilerTests
 
     [TestCase(1)]
     [TestCase(-1)]
-    public void The_clocks_of_the_nodes_do_not_count(int hours)
+    public void Node_clock_skew_does_not_affect_restart_delays(int hours)
     {
         plane.ClockErrorOfNodes = TimeSpan.FromHours(hours);
         var id = Converged("web", 1, spec => WithRestart(spec, new RestartPolicy { Delay = TimeSpan.FromSeconds(4) }));
@@ -356,7 +356,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void What_ran_on_a_removed_node_does_not_stay_running_on_paper()
+    public void Tasks_of_a_removed_node_are_orphaned_and_replaced()
     {
         var id = Converged("web", 1);
         var task = plane.Running(id).Single();
@@ -368,7 +368,7 @@ public sealed class ServiceReconcilerTests
     }
 
     [Test]
-    public void Slots_that_are_scaled_away_take_their_history_along()
+    public void Scaling_down_deletes_the_history_of_removed_slots()
     {
         var id = Converged("web", 4);
         plane.UpdateService(id, spec => WithImage(spec, "app:2"), template: true);
@@ -406,7 +406,7 @@ public sealed class ServiceReconcilerTests
         return id;
     }
 
-    /// <summary>The only task fails and is replaced by a running one; returns the delay between the two.</summary>
+    /// <summary>Fails the only task and returns the delay until its replacement runs.</summary>
     private TimeSpan FailOnce(ServiceId id)
     {
         plane.Report(plane.Running(id).Single(), TaskState.Failed);

@@ -70,7 +70,7 @@ public sealed class ServiceUpdateTests
     }
 
     [Test]
-    public async Task Without_a_change_the_specification_goes_back_as_it_came()
+    public async Task Without_flags_the_spec_is_posted_unchanged()
     {
         var request = await RequestAsync(["web"]);
         var before = JsonNode.Parse(Before)!["Spec"];
@@ -78,7 +78,7 @@ public sealed class ServiceUpdateTests
     }
 
     [Test]
-    public async Task A_rollback_asks_for_the_previous_specification()
+    public async Task A_rollback_requests_the_previous_spec()
     {
         var request = await RequestAsync(["--rollback", "web"]);
         Assert.That(request.Query, Does.Contain("rollback=previous"));
@@ -115,7 +115,7 @@ public sealed class ServiceUpdateTests
     [TestCase("--publish-rm 81")]
     [TestCase("--dns-rm 1.1.1.1")]
     [TestCase("--network-rm back")]
-    public async Task What_is_not_there_cannot_be_removed_and_that_is_said(string flags)
+    public async Task Removing_a_missing_entry_prints_a_warning(string flags)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /networks/back", """{"Id":"back-id"}""")
             .On("GET /services/web", Before).On("POST /services/svc1/update", """{"Warnings":null}""");
@@ -125,7 +125,7 @@ public sealed class ServiceUpdateTests
     }
 
     [Test]
-    public void Nothing_is_left_of_what_is_shared_no_more()
+    public void Clearing_network_from_and_volumes_from_removes_their_labels()
     {
         var spec = new ServiceSpecDto
         {

@@ -9,11 +9,11 @@ using Orchestrator.Tests.Unit.Serialization;
 
 namespace Orchestrator.Tests.Unit.Services;
 
-/// <summary>What a client posts it reads back, and what it reads it can post.</summary>
+/// <summary>Specs survive a round trip between the API's JSON and the stored form.</summary>
 public sealed class SpecRoundTripTests
 {
     [Test]
-    public void Every_member_of_a_service_goes_out_and_comes_back()
+    public void Every_member_of_a_service_round_trips()
     {
         for (var seed = 0; seed < 50; seed++)
         {
@@ -26,15 +26,15 @@ public sealed class SpecRoundTripTests
     [TestCase(ModeKind.Global)]
     [TestCase(ModeKind.ReplicatedJob)]
     [TestCase(ModeKind.GlobalJob)]
-    public void Every_mode_goes_out_and_comes_back(ModeKind kind)
+    public void Every_service_mode_round_trips(ModeKind kind)
     {
         var spec = Sample(1) with { Mode = new ServiceMode { Kind = kind } };
         Assert.That(Bytes(Reread(spec)), Is.EqualTo(Bytes(spec)));
     }
 
-    /// <summary>Leaves out members at random: absent stays absent, and what is there stays as it is.</summary>
+    /// <summary>Omits random members. Absent members stay absent, and present ones are unchanged.</summary>
     [Test]
-    public void What_is_posted_reads_back()
+    public void A_partial_spec_round_trips()
     {
         for (var seed = 0; seed < 300; seed++)
             PostAndRead(seed);
@@ -53,7 +53,7 @@ public sealed class SpecRoundTripTests
     }
 
     [Test]
-    public void A_node_goes_out_and_comes_back()
+    public void A_node_spec_round_trips()
     {
         var spec = SampleValue.Of<NodeSpec>();
         var json = new NodeSpecDto
@@ -67,7 +67,7 @@ public sealed class SpecRoundTripTests
     [TestCase(100, 100)]
     [TestCase(101, 200)]
     [TestCase(long.MaxValue, long.MaxValue)]
-    public void A_duration_keeps_ticks_and_little_is_not_nothing(long posted, long shown) =>
+    public void A_duration_is_rounded_up_to_whole_ticks(long posted, long shown) =>
         Assert.That(Wire.Nanoseconds(Wire.Time(posted, "")), Is.EqualTo(shown));
 
     private static ServiceSpec Reread(ServiceSpec spec) => Read(ToJson(spec));
@@ -147,7 +147,7 @@ public sealed class SpecRoundTripTests
             item["Type"] = type;
     }
 
-    /// <summary>Everything that is posted and not shown the same; more may be shown.</summary>
+    /// <summary>The posted values that the response lacks or changes. Extra values are allowed.</summary>
     private static IEnumerable<string> Missing(JsonNode? posted, JsonNode? shown, string path) => posted switch
     {
         JsonObject map when map.Count == 0 && shown is null => [],

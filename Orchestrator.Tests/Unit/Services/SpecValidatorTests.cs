@@ -11,7 +11,7 @@ public sealed class SpecValidatorTests
     [TestCase("container label")]
     [TestCase("constraint")]
     [TestCase("affinity")]
-    public void What_an_older_version_took_may_stay_but_not_come_anew(string place)
+    public void An_invalid_value_is_accepted_only_if_it_is_already_stored(string place)
     {
         var stored = Spec(place, "1");
         Assert.That(() => SpecValidator.Check(stored), Throws.TypeOf<ApiException>());

@@ -148,7 +148,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task Malformed_requests_are_refused_and_say_why(CancellationToken ct)
+    public async Task Malformed_join_requests_are_rejected_with_a_reason(CancellationToken ct)
     {
         await RefusedAsync(request => request with { Token = "x" }, HttpStatusCode.BadRequest, "SWMTKN-1-", ct);
         await RefusedAsync(
@@ -178,7 +178,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task A_manager_that_does_not_lead_says_so(CancellationToken ct)
+    public async Task A_follower_rejects_joins_but_serves_the_CA(CancellationToken ct)
     {
         manager.Leading = null;
         await RefusedAsync(request => request, HttpStatusCode.ServiceUnavailable, "is not the leader", ct);
@@ -188,7 +188,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task A_node_gets_its_next_certificate_by_its_present_one(CancellationToken ct)
+    public async Task A_node_renews_its_certificate_with_the_current_one(CancellationToken ct)
     {
         using var node = manager.AddNode();
         using var next = await RenewAsync(node, ct);
@@ -200,7 +200,7 @@ public sealed class AdmissionTests
     [TestCase(NodeRole.Manager, false, NodeRole.Manager)]
     [TestCase(NodeRole.Worker, true, NodeRole.Manager)]
     [TestCase(NodeRole.Worker, false, NodeRole.Worker)]
-    public async Task A_certificate_is_a_managers_while_one_is_wanted_or_the_node_is_still_of_their_group(
+    public async Task Renewal_issues_a_manager_certificate_to_a_desired_manager_or_Raft_member(
         NodeRole wanted, bool isMember, NodeRole role, CancellationToken ct)
     {
         using var node = manager.AddNode(row => row with { Spec = row.Spec with { Role = wanted } });
@@ -211,7 +211,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task A_demotion_by_another_leader_counts_before_this_one_knows_of_it(CancellationToken ct)
+    public async Task Renewal_sees_a_demotion_that_another_leader_committed(CancellationToken ct)
     {
         using var node = manager.AddNode(row => row with { Spec = row.Spec with { Role = NodeRole.Manager } });
         manager.Proposer.Barrier = _ =>
@@ -225,7 +225,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task What_the_managers_cannot_confirm_is_not_certified(CancellationToken ct)
+    public async Task Renewal_fails_when_the_read_barrier_fails(CancellationToken ct)
     {
         using var node = manager.AddNode();
         manager.Proposer.Barrier = _ => throw new ProposalException(ProposalFailure.NoLeader, "nobody leads");
@@ -238,7 +238,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task A_confirmation_that_takes_too_long_is_not_waited_for()
+    public async Task Renewal_times_out_when_the_read_barrier_hangs()
     {
         var time = new FakeTimeProvider();
         var proposer = new DirectProposer(manager.Store) { Barrier = new TaskCompletionSource().Task.WaitAsync };
@@ -280,7 +280,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task There_is_no_place_for_a_sixteenth_manager_and_one_for_a_worker(CancellationToken ct)
+    public async Task A_sixteenth_manager_is_rejected_but_a_worker_can_join(CancellationToken ct)
     {
         var nodes = Enumerable.Range(0, ManagerCount.Most)
             .Select(_ => manager.AddNode(row => row with { Spec = row.Spec with { Role = NodeRole.Manager } })).ToArray();
@@ -294,7 +294,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task A_node_whose_host_could_not_join_after_all_is_forgotten_also_when_it_says_so_twice(
+    public async Task Withdrawing_a_failed_join_deletes_the_node_and_is_idempotent(
         CancellationToken ct)
     {
         using var node = manager.AddNode();
@@ -308,7 +308,7 @@ public sealed class AdmissionTests
     }
 
     [Test]
-    public async Task A_node_that_is_in_use_is_not_forgotten(CancellationToken ct)
+    public async Task A_node_in_use_cannot_be_withdrawn(CancellationToken ct)
     {
         using var used = manager.AddNode();
         manager.AddTask(manager.AddService(), used.NodeId);

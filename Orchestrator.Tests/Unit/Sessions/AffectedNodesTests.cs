@@ -24,24 +24,24 @@ public sealed class AffectedNodesTests
     }
 
     [Test]
-    public void A_wish_concerns_the_node_of_the_task() =>
+    public void A_desired_state_change_affects_the_node_of_the_task() =>
         Assert.That(After(Change.Update(task with { Desired = TaskState.Shutdown })), Is.EqualTo(new[] { "one" }));
 
     [Test]
-    public void A_deleted_task_concerns_the_node_it_was_on() =>
+    public void A_deleted_task_affects_its_node() =>
         Assert.That(After(Change.Delete(task)), Is.EqualTo(new[] { "one" }));
 
     [Test]
-    public void A_reported_status_concerns_nobody() => Assert.That(
+    public void A_reported_status_affects_no_node() => Assert.That(
         After(Change.Update(task with { Status = new TaskStatus { State = TaskState.Running } })), Is.Empty);
 
     [Test]
-    public void A_node_is_concerned_by_its_own_row() => Assert.That(
+    public void A_node_update_affects_that_node() => Assert.That(
         After(Change.Update(plane.State.Node(new NodeId("two"))! with { Spec = new NodeSpec { Name = "x" } })),
         Is.EqualTo(new[] { "two" }));
 
     [Test]
-    public void A_managers_address_and_the_clusters_settings_concern_everyone()
+    public void Manager_addresses_and_cluster_settings_affect_all_nodes()
     {
         var node = plane.State.Node(new NodeId("two"))!;
         Assert.That(After(Change.Update(node with { ManagerAddress = "10.0.0.1:2377" })), Is.Null);
@@ -49,7 +49,7 @@ public sealed class AffectedNodesTests
     }
 
     [Test]
-    public void A_node_more_concerns_everyone_when_all_are_to_give_signs_of_life_less_often()
+    public void A_new_node_affects_all_nodes_when_it_lengthens_the_heartbeat_period()
     {
         var cluster = new Cluster { Id = new ClusterId("c"), Spec = new ClusterSpec { HeartbeatPeriod = TimeSpan.FromSeconds(1) } };
         plane.Apply(Change.Create(cluster));
@@ -60,7 +60,7 @@ public sealed class AffectedNodesTests
     }
 
     [Test]
-    public void When_too_much_changed_to_say_everyone_is_concerned() =>
+    public void A_change_without_a_key_list_affects_all_nodes() =>
         Assert.That(AffectedNodes.Of(plane.State, new StateChange(plane.State, null)), Is.Null);
 
     private string[]? After(Change change)

@@ -18,7 +18,7 @@ public sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Nudges_between_two_looks_are_one()
+    public async Task Repeated_nudges_are_coalesced()
     {
         var session = new NodeSession(Node, since: 0);
         session.Nudge();

@@ -33,7 +33,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void A_fresh_agent_is_told_every_assigned_task_of_its_node()
+    public void A_new_agent_receives_every_assigned_task_of_its_node()
     {
         Add("a", TaskState.Assigned);
         Add("b", TaskState.Failed);
@@ -53,7 +53,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void What_was_granted_to_the_task_comes_with_it_and_the_chosen_port_instead_of_its_range()
+    public void An_assignment_includes_granted_resources_and_the_chosen_port()
     {
         Add("a", TaskState.Assigned, grant: new TaskGrant
         {
@@ -66,7 +66,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void A_task_that_an_update_stops_gets_the_time_that_this_update_gives()
+    public void A_task_stopped_by_an_update_gets_the_new_grace_period()
     {
         var task = Add("a", TaskState.Running);
         var view = Diff(AssignmentView.Nothing).Next;
@@ -78,14 +78,14 @@ public sealed class AssignmentDiffTests
             },
         }, template: true);
         plane.Apply(Change.Update(plane.State.Task(task.Id)! with { Desired = TaskState.Shutdown }));
-        var told = Diff(view).Put.Single().Template.Container;
-        Assert.That(told.StopGracePeriod, Is.EqualTo(TimeSpan.FromMinutes(20)));
+        var assigned = Diff(view).Put.Single().Template.Container;
+        Assert.That(assigned.StopGracePeriod, Is.EqualTo(TimeSpan.FromMinutes(20)));
         plane.Apply(Change.Delete(plane.State.Service(service)!));
-        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Template.Container, Is.EqualTo(told), "also when the service goes");
+        Assert.That(Diff(AssignmentView.Nothing).Put.Single().Template.Container, Is.EqualTo(assigned), "also when the service goes");
     }
 
     [Test]
-    public void A_changed_status_is_no_news_for_the_agent_and_a_changed_wish_is()
+    public void A_desired_state_change_is_sent_but_a_status_change_is_not()
     {
         var task = Add("a", TaskState.Assigned);
         var view = Diff(AssignmentView.Nothing).Next;
@@ -98,7 +98,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void A_held_task_is_told_to_run_on_also_to_an_agent_that_comes_back()
+    public void A_held_task_stays_assigned_as_running_even_after_a_reconnect()
     {
         var task = Add("a", TaskState.Running);
         var view = Diff(AssignmentView.Nothing).Next;
@@ -111,7 +111,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void Networks_come_with_the_tasks_addresses_and_first_the_one_that_leads_outside()
+    public void Networks_include_task_addresses_and_the_non_internal_one_comes_first()
     {
         plane = NetworkedPlane.Create();
         plane.AddNetwork("inner", spec => spec with { Internal = true });
@@ -129,11 +129,11 @@ public sealed class AssignmentDiffTests
     [TestCase(false, false, "")]
     [TestCase(true, false, "fd00::2")]
     [TestCase(false, true, "fd00::2")]
-    public void Tasks_have_IPv6_where_their_network_is_to_have_it_or_clients_may_come_by_it(
-        bool publishes, bool isAsked, string address)
+    public void Tasks_get_IPv6_if_their_network_enables_it_or_they_publish_ports(
+        bool publishes, bool enablesIpv6, string address)
     {
         plane = NetworkedPlane.Create();
-        plane.AddNetwork("shop", spec => spec with { Ipv6 = isAsked });
+        plane.AddNetwork("shop", spec => spec with { Ipv6 = enablesIpv6 });
         plane.AddNetworkedNode("here", 1);
         plane.AddNetworkedTask(plane.AddNetworkedService("web", publishes, "shop"), "a", "here");
         plane.ChangeTask("a", task => task with { Addresses = [task.Addresses.Single() with { Address6 = "fd00::2" }] });
@@ -150,7 +150,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void A_network_of_the_node_itself_is_named()
+    public void A_node_local_network_is_assigned_by_name()
     {
         plane = NetworkedPlane.Create();
         plane.AddNetworkedNode("here", 1);
@@ -174,7 +174,7 @@ public sealed class AssignmentDiffTests
         Assert.That(Diff(delta.Next).IsEmpty);
     }
 
-    /// <summary>Of ann, for reg.example.com.</summary>
+    /// <summary>Credentials of user ann for reg.example.com.</summary>
     private const string Auth = "eyJ1c2VybmFtZSI6ImFubiIsInNlcnZlcmFkZHJlc3MiOiJyZWcuZXhhbXBsZS5jb20ifQ==";
 
     [TestCase("reg.example.com/app:1", TaskState.Assigned, Auth)]
@@ -194,7 +194,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void How_images_are_pulled_is_as_the_service_says_now()
+    public void The_pull_policy_comes_from_the_current_service_spec()
     {
         Add("a", TaskState.Assigned);
         Assert.That(Diff(AssignmentView.Nothing).Put.Single().Pull, Is.EqualTo(PullPolicy.Always));
@@ -212,7 +212,7 @@ public sealed class AssignmentDiffTests
     }
 
     [Test]
-    public void Whatever_happens_the_agent_that_applies_the_differences_has_what_the_complete_set_says()
+    public void Applying_the_diffs_always_yields_the_complete_assignment_set()
     {
         var random = new Random(7);
         var view = AssignmentView.Nothing;

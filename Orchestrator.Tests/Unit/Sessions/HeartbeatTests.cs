@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Sessions;
 public sealed class HeartbeatTests
 {
     [Test]
-    public async Task A_silent_node_is_down_its_session_ends_and_it_is_ready_again_when_it_is_back(CancellationToken ct)
+    public async Task A_heartbeat_timeout_marks_a_node_down_until_it_reconnects(CancellationToken ct)
     {
         // Three heartbeats must leave a busy machine time to complete the start of a session.
         await using var manager = await ManagerUnderTest.StartAsync(TimeSpan.FromSeconds(2));
@@ -41,7 +41,7 @@ public sealed class HeartbeatTests
         using var silent = manager.AddNode();
         using var node = manager.AddNode();
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
-        // The other node, not heard of from the start, has twice the grace: this one outlives it by its heartbeats only.
+        // A node that never connected gets twice the timeout, so only heartbeats let the connected node outlive it.
         var othersEnd = manager.UntilAsync(state => state.Node(silent.NodeId)!.Status.State == NodeState.Down, ct);
         using var beat = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         while (!othersEnd.IsCompleted && await beat.WaitForNextTickAsync(ct))

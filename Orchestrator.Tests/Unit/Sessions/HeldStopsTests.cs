@@ -4,7 +4,7 @@ using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Sessions;
 
-/// <summary>A task is stopped when nobody sends it new connections any more.</summary>
+/// <summary>A task is stopped only after all nodes have stopped routing new connections to it.</summary>
 [CancelAfter(30_000)]
 public sealed class HeldStopsTests
 {
@@ -49,44 +49,44 @@ public sealed class HeldStopsTests
     }
 
     [Test]
-    public void A_node_whose_daemon_restarts_goes_on_sending_and_is_waited_for_until_it_is_down()
+    public void The_stop_waits_for_a_disconnected_node_until_it_is_down()
     {
         sessions.Remove(sessions.Find(new NodeId("two"))!, "it restarts");
         Stop("t1");
         held.Acknowledge(new NodeId("one"), table.Version);
         Assert.That(held.Has(Task1));
         plane.SetNodeState("two", NodeState.Down);
-        Follow();
+        UpdateRoutes();
         Assert.That(held.Has(Task1), Is.False);
 
         plane.AddNetworkedTask(plane.State.ServiceNamed("web")!.Id, "t3", "one");
-        Follow();
+        UpdateRoutes();
         Stop("t3");
         held.Acknowledge(new NodeId("one"), table.Version);
         Assert.That(held.Has(new TaskId("t3")), Is.False, "nobody waits for a node that is down");
     }
 
     [Test]
-    public void A_task_that_leaves_again_waits_for_the_second_time()
+    public void A_task_unrouted_twice_waits_for_the_second_acknowledgement()
     {
-        Say("unhealthy container");
-        Say("");
-        Say("unhealthy container");
+        SetError("unhealthy container");
+        SetError("");
+        SetError("unhealthy container");
         held.Acknowledge(new NodeId("one"), table.Version);
         held.Acknowledge(new NodeId("two"), table.Version - 2);
         Assert.That(held.Has(Task1), "only the first time is over");
         held.Acknowledge(new NodeId("two"), table.Version);
         Assert.That(held.Has(Task1), Is.False);
 
-        void Say(string error)
+        void SetError(string error)
         {
             plane.ChangeTask("t1", task => task with { Status = task.Status with { Error = error } });
-            Follow();
+            UpdateRoutes();
         }
     }
 
     [Test]
-    public async Task When_the_time_is_over_nobody_is_waited_for(CancellationToken ct)
+    public async Task A_held_stop_is_released_after_the_timeout(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var running = held.RunAsync(stop.Token);
@@ -102,7 +102,7 @@ public sealed class HeldStopsTests
     }
 
     [Test]
-    public void A_node_has_the_whole_time_from_its_session_on()
+    public void The_hold_timeout_starts_when_the_node_reconnects()
     {
         sessions.Remove(sessions.Find(new NodeId("two"))!, "it restarts");
         Stop("t1");
@@ -117,7 +117,7 @@ public sealed class HeldStopsTests
     }
 
     [Test]
-    public void A_daemon_that_ends_again_and_again_holds_nobody_up_for_ever()
+    public void A_crash_looping_daemon_cannot_hold_a_stop_forever()
     {
         Stop("t1");
         held.Acknowledge(new NodeId("one"), table.Version);
@@ -131,14 +131,14 @@ public sealed class HeldStopsTests
     }
 
     [Test]
-    public void What_a_node_that_was_down_is_to_stop_waits_until_it_sends_there_no_more()
+    public void A_stop_on_a_recovered_node_waits_until_that_node_updates_its_routes()
     {
         plane.SetNodeState("one", NodeState.Down);
-        Follow();
+        UpdateRoutes();
         Stop("t1");
         Assert.That(held.Has(Task1), Is.False);
         plane.SetNodeState("one", NodeState.Ready);
-        Follow();
+        UpdateRoutes();
         held.Acknowledge(new NodeId("two"), table.Version);
         Assert.That(held.Has(Task1));
         held.Acknowledge(new NodeId("one"), table.Version);
@@ -146,7 +146,7 @@ public sealed class HeldStopsTests
     }
 
     [Test]
-    public void The_next_leader_begins_anew_and_waits_for_nodes_that_are_not_back_yet()
+    public void A_new_leader_holds_stops_again_for_nodes_that_have_not_reconnected()
     {
         Stop("t1");
         var next = new HeldStops(new SessionTable(clock), clock);
@@ -158,13 +158,13 @@ public sealed class HeldStopsTests
     }
 
     [Test]
-    public void Tasks_that_nobody_is_sent_to_stop_at_once()
+    public void Tasks_that_receive_no_traffic_stop_immediately()
     {
-        var hermit = plane.AddService("hermit", 0);
-        plane.AddNetworkedTask(hermit, "t3", "one");
+        var isolated = plane.AddService("hermit", 0);
+        plane.AddNetworkedTask(isolated, "t3", "one");
         var web = plane.State.ServiceNamed("web")!.Id;
         plane.AddNetworkedTask(web, "t4", "one", TaskState.Starting);
-        Follow();
+        UpdateRoutes();
         Stop("t3");
         Stop("t4");
         Assert.That((held.Has(new TaskId("t3")), held.Has(new TaskId("t4"))), Is.EqualTo((false, false)));
@@ -173,17 +173,17 @@ public sealed class HeldStopsTests
     private void Stop(string task)
     {
         plane.ChangeTask(task, now => now with { Desired = TaskState.Shutdown });
-        Follow();
+        UpdateRoutes();
     }
 
-    /// <summary>Each second somebody looks whose time is over.</summary>
+    /// <summary>Advances the clock and expires overdue holds every second.</summary>
     private void Pass(TimeSpan time)
     {
         for (var end = clock.GetUtcNow() + time; clock.GetUtcNow() < end; held.GiveUp())
             clock.Advance(TimeSpan.FromSeconds(1));
     }
 
-    private void Follow()
+    private void UpdateRoutes()
     {
         var next = table.After(plane.State);
         held.Begin(table, next);

@@ -8,12 +8,12 @@ namespace Orchestrator.Tests.Unit.Sessions;
 [CancelAfter(60_000)]
 public sealed class LeaderChangeTests
 {
-    /// <summary>The cluster has no settings.</summary>
+    /// <summary>The default heartbeat timeouts.</summary>
     private static readonly SilenceLimits Limits = SilenceLimits.Of(null, nodes: 0);
     private static readonly NodeId Id = new("a");
 
-    /// <summary>Seconds; its last look in that time may be one second before the end.</summary>
-    private const int Doubt = 30;
+    /// <summary>Seconds that a leader without heartbeats assumes it is isolated. Checks may end 1 s earlier.</summary>
+    private const int IsolationSeconds = 30;
 
     private readonly FakeTimeProvider time = new();
     private StateStore store = null!;
@@ -40,14 +40,14 @@ public sealed class LeaderChangeTests
     }
 
     [Test]
-    public async Task A_new_leader_that_hears_nobody_doubts_itself_and_then_waits_twice_the_grace(CancellationToken ct)
+    public async Task A_new_leader_without_heartbeats_assumes_isolation_and_then_waits_twice_the_timeout(CancellationToken ct)
     {
         var before = store.Current.Index;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var running = Lead(stop.Token);
 
         var suspectAfter = (int)Limits.Suspect.TotalSeconds * 2;
-        await time.PassAsync(Doubt + suspectAfter - 2);
+        await time.PassAsync(IsolationSeconds + suspectAfter - 2);
         Assert.That(store.Current.Index, Is.EqualTo(before), "nothing has changed");
         await time.PassAsync((int)Limits.Down.TotalSeconds * 2 - suspectAfter);
         Assert.That(store.Current.Node(Id)!.Status.State, Is.EqualTo(NodeState.Unknown), "nothing gives cause to replace a task");
@@ -61,7 +61,7 @@ public sealed class LeaderChangeTests
     }
 
     [Test]
-    public async Task Each_new_leader_waits_from_its_own_start_on(CancellationToken ct)
+    public async Task Each_new_leader_restarts_the_heartbeat_timeout(CancellationToken ct)
     {
         var before = store.Current.Index;
         for (var leadership = 0; leadership < 5; leadership++)

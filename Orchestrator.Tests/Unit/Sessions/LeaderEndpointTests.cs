@@ -5,29 +5,29 @@ using Orchestrator.Tests.Support.Sessions;
 
 namespace Orchestrator.Tests.Unit.Sessions;
 
-/// <summary>Any manager says who leads, to nodes that wait for news of it.</summary>
+/// <summary>Any manager serves the long poll by which nodes learn of a new leader.</summary>
 [CancelAfter(60_000)]
 public sealed class LeaderEndpointTests
 {
-    private TaskCompletionSource<LeaderNotice?> news = null!;
-    private TaskCompletionSource<ulong> asked = null!;
-    private TaskCompletionSource givenUp = null!;
+    private TaskCompletionSource<LeaderNotice?> nextLeader = null!;
+    private TaskCompletionSource<ulong> requested = null!;
+    private TaskCompletionSource canceled = null!;
     private ManagerUnderTest manager = null!;
     private NodeIdentity node = null!;
 
     [SetUp]
     public async Task SetUp()
     {
-        news = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        nextLeader = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        canceled = new(TaskCreationOptions.RunContinuationsAsynchronously);
         manager = await ManagerUnderTest.StartAsync();
         manager.Leading = null;
         manager.NextLeader = (term, ct) =>
         {
-            asked.TrySetResult(term);
-            ct.Register(() => givenUp.TrySetResult());
-            return news.Task.WaitAsync(ct);
+            requested.TrySetResult(term);
+            ct.Register(() => canceled.TrySetResult());
+            return nextLeader.Task.WaitAsync(ct);
         };
         node = manager.AddNode();
     }
@@ -40,23 +40,23 @@ public sealed class LeaderEndpointTests
     }
 
     [Test]
-    public async Task The_answer_comes_when_there_is_a_leader_of_a_later_term(CancellationToken ct)
+    public async Task The_poll_returns_when_there_is_a_leader_of_a_later_term(CancellationToken ct)
     {
         var notice = new LeaderNotice { Term = 8, Address = "10.0.0.3:2377" };
         using var client = manager.ClientOf(node);
-        var answer = GetAsync(client, "7", ct);
-        Assert.That(await asked.Task.WaitAsync(ct), Is.EqualTo(7));
-        Assert.That(answer.IsCompleted, Is.False);
-        news.SetResult(notice);
-        using var response = await answer;
+        var pending = GetAsync(client, "7", ct);
+        Assert.That(await requested.Task.WaitAsync(ct), Is.EqualTo(7));
+        Assert.That(pending.IsCompleted, Is.False);
+        nextLeader.SetResult(notice);
+        using var response = await pending;
         var body = await response.Content.ReadAsByteArrayAsync(ct);
         Assert.That(RecordSerializer.Deserialize<LeaderNotice>(body), Is.EqualTo(notice));
     }
 
     [Test]
-    public async Task One_that_takes_no_part_in_the_group_says_so(CancellationToken ct)
+    public async Task A_manager_outside_the_Raft_group_responds_with_503(CancellationToken ct)
     {
-        news.SetResult(null);
+        nextLeader.SetResult(null);
         using var client = manager.ClientOf(node);
         using var response = await GetAsync(client, "7", ct);
         Assert.That(response.StatusCode, Is.EqualTo(HttpStatusCode.ServiceUnavailable));
@@ -65,7 +65,7 @@ public sealed class LeaderEndpointTests
     [TestCase("")]
     [TestCase("-1")]
     [TestCase("seven")]
-    public async Task What_is_no_term_is_refused(string term, CancellationToken ct)
+    public async Task An_invalid_term_is_rejected(string term, CancellationToken ct)
     {
         using var client = manager.ClientOf(node);
         using var response = await GetAsync(client, term, ct);
@@ -73,7 +73,7 @@ public sealed class LeaderEndpointTests
     }
 
     [Test]
-    public async Task Who_is_no_node_of_the_cluster_is_told_nothing(CancellationToken ct)
+    public async Task A_leader_poll_without_a_node_certificate_is_forbidden(CancellationToken ct)
     {
         using var client = manager.ClientOf(null);
         using var response = await GetAsync(client, "7", ct);
@@ -81,15 +81,15 @@ public sealed class LeaderEndpointTests
     }
 
     [Test]
-    public async Task Nobody_waits_for_an_agent_that_has_gone(CancellationToken ct)
+    public async Task The_poll_is_canceled_when_the_agent_disconnects(CancellationToken ct)
     {
         using var client = manager.ClientOf(node);
         using var leaving = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var answer = GetAsync(client, "7", leaving.Token);
-        await asked.Task.WaitAsync(ct);
+        var pending = GetAsync(client, "7", leaving.Token);
+        await requested.Task.WaitAsync(ct);
         await leaving.CancelAsync();
-        Assert.That(() => answer, Throws.InstanceOf<OperationCanceledException>());
-        await givenUp.Task.WaitAsync(ct);
+        Assert.That(() => pending, Throws.InstanceOf<OperationCanceledException>());
+        await canceled.Task.WaitAsync(ct);
     }
 
     private static Task<HttpResponseMessage> GetAsync(HttpClient client, string term, CancellationToken ct) =>

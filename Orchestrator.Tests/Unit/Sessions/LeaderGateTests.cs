@@ -41,7 +41,7 @@ public sealed class LeaderGateTests
     }
 
     [Test]
-    public async Task While_nobody_leads_nobody_is_named(CancellationToken ct)
+    public async Task No_leader_hint_is_sent_without_a_leader(CancellationToken ct)
     {
         manager.Leading = null;
         using var client = manager.ClientOf(node);
@@ -54,7 +54,7 @@ public sealed class LeaderGateTests
     [TestCase(ClusterPaths.Renew)]
     [TestCase(ClusterPaths.Leave)]
     [TestCase(ClusterPaths.Session)]
-    public async Task The_dispatcher_of_a_leadership_that_is_over_serves_nobody(string path, CancellationToken ct)
+    public async Task The_dispatcher_of_a_former_leader_rejects_all_requests(string path, CancellationToken ct)
     {
         manager.LeaderAddress = "10.0.0.2:2377";
         await manager.StopLeadingAsync();

@@ -2,15 +2,15 @@ namespace Orchestrator.Tests.Unit.Sessions;
 
 internal static class LivenessSeconds
 {
-    /// <summary>Lets time pass at the pace of a manager's looks: all at once it would have stood still.</summary>
+    /// <summary>Advances time one check interval at a time. One large jump would look like a stalled manager.</summary>
     public static async Task PassAsync(this FakeTimeProvider time, int seconds)
     {
-        var look = TimeSpan.FromSeconds(1);
+        var interval = TimeSpan.FromSeconds(1);
         for (var second = 0; second < seconds; second++)
         {
-            await time.UntilTimerAsync(look);
-            time.Advance(look);
+            await time.UntilTimerAsync(interval);
+            time.Advance(interval);
         }
-        await time.UntilTimerAsync(look);
+        await time.UntilTimerAsync(interval);
     }
 }

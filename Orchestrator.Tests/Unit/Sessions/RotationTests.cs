@@ -6,8 +6,8 @@ using Orchestrator.Tests.Unit.Builders;
 namespace Orchestrator.Tests.Unit.Sessions;
 
 /// <summary>
-/// No request is lost: whatever happens in whatever order, no node ever sends new connections to a task that does not
-/// listen. Nodes are as slow as they like here: time passes only for those whose daemon is away.
+/// No request is lost: in any order of events, no node routes new connections to a task that is not listening.
+/// Nodes may be arbitrarily slow here. Timeouts apply only to nodes whose daemon is disconnected.
 /// </summary>
 public sealed class RotationTests
 {
@@ -32,11 +32,11 @@ public sealed class RotationTests
         web = plane.AddNetworkedService("web", publishes: true);
         plane.UpdateService(web, spec => spec with { Update = new UpdatePolicy { Parallelism = 2 } }, template: false);
         plane.Scale(web, 4);
-        Lead();
+        ChangeLeader();
         var served = 0;
         for (var step = 0; step < Steps; step++)
         {
-            var what = Happen();
+            var what = RandomStep();
             foreach (var host in hosts)
                 foreach (var task in host.View.Tasks.Values.Where(task => task.Serves && host.Answers(task)))
                 {
@@ -47,7 +47,7 @@ public sealed class RotationTests
         Assert.That(served, Is.Positive);
     }
 
-    private string Happen()
+    private string RandomStep()
     {
         var host = hosts[random.Next(hosts.Length)];
         switch (random.Next(100))
@@ -55,21 +55,21 @@ public sealed class RotationTests
             case < 80 when sessions.Find(host.Id) is null:
                 return $"the daemon of {host.Id} is away";
             case < 30:
-                Tell(host);
+                SendUpdates(host);
                 return $"{host.Id} is told";
             case < 55:
                 host.Carry(held);
                 return $"{host.Id} carries what it was told";
             case < 80:
                 host.Work(plane, random);
-                Follow();
+                UpdateRoutes();
                 return $"{host.Id} works";
             case < 93:
                 plane.Settle();
-                Follow();
+                UpdateRoutes();
                 return "managers decide";
             case < 94:
-                Pass();
+                AdvanceTime();
                 return "time passes";
             case < 96 when sessions.Find(host.Id) is { } session:
                 sessions.Remove(session, "its daemon ends");
@@ -78,11 +78,11 @@ public sealed class RotationTests
                 Greet(host);
                 return $"{host.Id} has another session";
             case < 98:
-                Lead();
+                ChangeLeader();
                 return "another manager leads";
             default:
                 Change(host);
-                Follow();
+                UpdateRoutes();
                 return "somebody changes something";
         }
     }
@@ -112,8 +112,8 @@ public sealed class RotationTests
         }
     }
 
-    /// <summary>Long enough for all whose daemon is there; the others are lost after some times.</summary>
-    private void Pass()
+    /// <summary>Advances time. Connected nodes catch up; the others are marked down after a few calls.</summary>
+    private void AdvanceTime()
     {
         foreach (var host in hosts.Where(host => sessions.Find(host.Id) is null))
         {
@@ -121,25 +121,25 @@ public sealed class RotationTests
             if (host.IsLost)
                 plane.SetNodeState(host.Id.Value, NodeState.Down);
         }
-        Follow();
+        UpdateRoutes();
         foreach (var host in hosts.Where(host => sessions.Find(host.Id) is not null))
         {
-            Tell(host);
+            SendUpdates(host);
             host.Carry(held);
         }
         clock.Advance(HeldStops.Limit);
         held.GiveUp();
     }
 
-    /// <summary>As the dispatcher does after each change of the state.</summary>
-    private void Follow()
+    /// <summary>Updates the route table, as the dispatcher does after each state change.</summary>
+    private void UpdateRoutes()
     {
         var next = table.After(plane.State);
         held.Begin(table, next);
         table = next;
     }
 
-    private void Lead()
+    private void ChangeLeader()
     {
         clock = new FakeTimeProvider();
         sessions = new SessionTable(clock);
@@ -157,11 +157,11 @@ public sealed class RotationTests
         if (!plane.State.Node(host.Id)!.IsDown)
             return;
         plane.SetNodeState(host.Id.Value, NodeState.Ready);
-        Follow();
+        UpdateRoutes();
     }
 
-    /// <summary>As the session does when it is nudged.</summary>
-    private void Tell(Host host)
+    /// <summary>Sends network and assignment updates, as a session does when it is woken.</summary>
+    private void SendUpdates(Host host)
     {
         if (host.Session.Next(table, plane.State.Node(host.Id)!) is { } set)
             host.Sets.Enqueue(set);
@@ -176,7 +176,7 @@ public sealed class RotationTests
         host.Listening.ExceptWith(delta.Removed);
     }
 
-    /// <summary>A node with its agent.</summary>
+    /// <summary>A node and its agent.</summary>
     private sealed class Host(NodeId id)
     {
         private readonly Dictionary<TaskId, TaskState> wanted = [];
@@ -185,7 +185,7 @@ public sealed class RotationTests
 
         public HashSet<TaskId> Listening { get; } = [];
 
-        /// <summary>What its kernel goes by.</summary>
+        /// <summary>The routes applied in the node's kernel.</summary>
         public NetworkView View { get; private set; } = NetworkView.Empty;
 
         public SessionNetworks Session { get; private set; } = new();
@@ -194,12 +194,12 @@ public sealed class RotationTests
 
         public Queue<NetworkSet> Sets { get; } = new();
 
-        /// <summary>How often time has passed since it carried what it was told.</summary>
+        /// <summary>Time steps spent disconnected since the node last applied a network set.</summary>
         public int Absences { get; set; }
 
         public bool IsLost => Absences >= 3;
 
-        /// <summary>Others do not wait for one that is lost; when it is back, its own tasks do.</summary>
+        /// <summary>Stops on other nodes do not wait for a lost node. Its own tasks do, once it is back.</summary>
         public bool Answers(RoutedTask task) => !IsLost || task.Node == View.Self;
 
         public void Greet()
@@ -208,7 +208,7 @@ public sealed class RotationTests
             Sets.Clear();
         }
 
-        /// <summary>What was told to stop never runs again, and does not listen from that moment on.</summary>
+        /// <summary>A task assigned to stop closes its listener immediately and never runs again.</summary>
         public void Take(Assignment task)
         {
             if (wanted.GetValueOrDefault(task.TaskId) < task.Desired)
@@ -225,7 +225,7 @@ public sealed class RotationTests
             held.Acknowledge(id, Session.InForce);
         }
 
-        /// <summary>Some of its tasks get on, and say so.</summary>
+        /// <summary>Advances a random subset of the node's tasks and reports their status.</summary>
         public void Work(ControlPlane plane, Random random)
         {
             foreach (var (task, desired) in wanted.Where(_ => random.Next(2) == 0))

@@ -48,7 +48,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task A_node_is_told_when_it_is_to_have_another_role(CancellationToken ct)
+    public async Task A_role_change_is_sent_to_the_node(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         manager.Update(Row with { Spec = Row.Spec with { Role = NodeRole.Manager } });
@@ -56,7 +56,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task Agents_are_told_when_there_are_other_managers(CancellationToken ct)
+    public async Task Changed_manager_addresses_are_sent_to_agents(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         manager.ManagerAddresses = ["10.0.0.1:2377", "10.0.0.2:2377"];
@@ -65,7 +65,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task Hello_makes_the_node_ready_and_writes_down_what_it_says_of_itself(CancellationToken ct)
+    public async Task Hello_marks_the_node_ready_and_stores_its_description(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         Assert.That(Row.Status.State, Is.EqualTo(NodeState.Ready));
@@ -74,7 +74,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task Saying_hello_again_writes_nothing_when_nothing_changed(CancellationToken ct)
+    public async Task An_unchanged_hello_writes_nothing(CancellationToken ct)
     {
         await using (await ScriptedAgent.ConnectAsync(manager, node, ct))
         {
@@ -106,8 +106,8 @@ public sealed class SessionTests
     public async Task A_new_description_is_written(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
-        var news = new NodeDescription { Hostname = "host", RuntimeError = "engine stopped" };
-        await agent.SayAsync(new AgentDescription { Description = news }, ct);
+        var changed = new NodeDescription { Hostname = "host", RuntimeError = "engine stopped" };
+        await agent.SayAsync(new AgentDescription { Description = changed }, ct);
         await manager.UntilAsync(state => state.Node(node.NodeId)!.Description.RuntimeError == "engine stopped", ct);
     }
 
@@ -168,7 +168,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task Reports_gather_while_one_is_being_written(CancellationToken ct)
+    public async Task Reports_are_batched_while_one_is_being_written(CancellationToken ct)
     {
         var service = manager.AddService();
         var tasks = Enumerable.Range(0, 20).Select(_ => manager.AddTask(service, node.NodeId)).ToArray();
@@ -186,7 +186,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task A_report_that_was_overtaken_is_decided_again(CancellationToken ct)
+    public async Task A_report_is_retried_after_a_write_conflict(CancellationToken ct)
     {
         var task = manager.AddTask(manager.AddService(), node.NodeId);
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
@@ -214,7 +214,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task A_description_without_measure_ends_the_session(CancellationToken ct)
+    public async Task An_oversized_description_ends_the_session(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.OpenAsync(manager, node, ct);
         await agent.SayAsync(
@@ -245,7 +245,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task A_node_that_is_removed_is_told_so_and_so_is_one_that_comes_back(CancellationToken ct)
+    public async Task A_removed_node_is_notified_immediately_and_on_reconnect(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         manager.Proposer.Apply(Change.Delete(Row));
@@ -259,7 +259,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task A_node_that_was_called_down_while_it_is_connected_is_ready_again(CancellationToken ct)
+    public async Task A_connected_node_that_is_marked_down_becomes_ready_again(CancellationToken ct)
     {
         await using var agent = await ScriptedAgent.ConnectAsync(manager, node, ct);
         manager.Update(Row with { Status = Row.Status with { State = NodeState.Down } });
@@ -288,7 +288,7 @@ public sealed class SessionTests
     }
 
     [Test]
-    public async Task The_next_leadership_serves_the_nodes_anew_and_writes_nothing_about_those_that_come_back(
+    public async Task A_new_leader_resends_assignments_and_writes_nothing_when_nodes_reconnect(
         CancellationToken ct)
     {
         var task = manager.AddTask(manager.AddService(), node.NodeId);

@@ -35,26 +35,26 @@ public sealed class StatusDecisionTests
     [TestCase(TaskState.Running, TaskState.Orphaned, true)]
     [TestCase(TaskState.Assigned, TaskState.Assigned, false)]
     [TestCase(TaskState.Preparing, (TaskState)600, false)]
-    public void Observed_state_only_grows_and_agents_say_only_what_they_may(TaskState known, TaskState said, bool counts)
+    public void Observed_state_only_advances_and_agents_report_only_allowed_states(TaskState known, TaskState report, bool counts)
     {
         Known(known);
-        var changes = Decide(Said(said, "news"));
+        var changes = Decide(Report(report, "news"));
         Assert.That(changes, Has.Length.EqualTo(counts ? 1 : 0));
         if (counts)
-            Assert.That(((ServiceTask)changes[0].Value!).Status.State, Is.EqualTo(said));
+            Assert.That(((ServiceTask)changes[0].Value!).Status.State, Is.EqualTo(report));
     }
 
     [Test]
     public void A_restart_of_a_sidecar_is_stored_while_the_task_runs_and_only_once()
     {
         plane.Propose(new Transaction { Format = Formats.Pods });
-        var said = Said(TaskState.Running, "up");
-        plane.Apply(Decide(said).Single());
-        var status = said.Update.Status with { Containers = [new PodContainerStatus { Name = "a", Restarts = 1 }] };
-        said = said with { Update = said.Update with { Status = status } };
-        plane.Apply(Decide(said).Single());
+        var report = Report(TaskState.Running, "up");
+        plane.Apply(Decide(report).Single());
+        var status = report.Update.Status with { Containers = [new PodContainerStatus { Name = "a", Restarts = 1 }] };
+        report = report with { Update = report.Update with { Status = status } };
+        plane.Apply(Decide(report).Single());
         Assert.That(plane.State.Task(Id)!.Status.Containers.Single().Restarts, Is.EqualTo(1));
-        Assert.That(Decide(said), Is.Empty);
+        Assert.That(Decide(report), Is.Empty);
     }
 
     [TestCase(false, "")]
@@ -63,24 +63,24 @@ public sealed class StatusDecisionTests
     {
         if (isNew)
             plane.Propose(new Transaction { Format = Formats.Images });
-        var said = Said(TaskState.Running, "up");
-        var changes = Decide(said with { Update = said.Update with { Status = said.Update.Status with { Notice = "local image" } } });
+        var report = Report(TaskState.Running, "up");
+        var changes = Decide(report with { Update = report.Update with { Status = report.Update.Status with { Notice = "local image" } } });
         Assert.That(((ServiceTask)changes.Single().Value!).Status.Notice, Is.EqualTo(kept));
         Assert.That(Formats.Of(Transaction.Of(changes.AsSpan())), Is.EqualTo(isNew ? Formats.Images : Formats.Lowest));
     }
 
     [Test]
-    public void The_same_word_again_changes_nothing()
+    public void A_duplicate_status_changes_nothing()
     {
-        var said = Said(TaskState.Running, "up");
-        plane.Apply(Decide(said).Single());
-        Assert.That(Decide(said), Is.Empty);
+        var report = Report(TaskState.Running, "up");
+        plane.Apply(Decide(report).Single());
+        Assert.That(Decide(report), Is.Empty);
     }
 
     [Test]
-    public void Within_a_state_newer_words_count_and_older_do_not()
+    public void Within_a_state_only_a_newer_status_is_stored()
     {
-        Assert.That(Decide(Said(TaskState.Preparing, "pulling")), Has.Length.EqualTo(1));
+        Assert.That(Decide(Report(TaskState.Preparing, "pulling")), Has.Length.EqualTo(1));
         var old = new TaskStatus
         {
             State = TaskState.Preparing, Message = "older", Timestamp = plane.Now.AddSeconds(-1),
@@ -89,28 +89,28 @@ public sealed class StatusDecisionTests
     }
 
     [Test]
-    public void Of_several_words_about_one_task_the_furthest_is_written_once()
+    public void Only_the_most_advanced_status_of_a_task_is_written()
     {
         var changes = Decide(
-            Said(TaskState.Ready, "a"), Said(TaskState.Running, "b"), Said(TaskState.Starting, "c"));
+            Report(TaskState.Ready, "a"), Report(TaskState.Running, "b"), Report(TaskState.Starting, "c"));
         var task = (ServiceTask)changes.Single().Value!;
         Assert.That((task.Status.State, task.Status.Message), Is.EqualTo((TaskState.Running, "b")));
         Assert.That(changes.Single().BasedOn, Is.EqualTo(plane.State.Task(Id)!.Meta.Version));
     }
 
     [Test]
-    public void Another_node_has_no_say_and_an_unknown_task_is_no_news()
+    public void Reports_from_another_node_or_for_unknown_tasks_are_ignored()
     {
-        var update = Said(TaskState.Running, "").Update;
+        var update = Report(TaskState.Running, "").Update;
         Assert.That(Decide(new ReportedStatus(new NodeId("elsewhere"), update)), Is.Empty);
         Assert.That(Decide(new ReportedStatus(Here, update with { TaskId = new TaskId("gone") })), Is.Empty);
         Assert.That(Decide(new ReportedStatus(Here, update with { TaskId = default })), Is.Empty);
     }
 
     [Test]
-    public void Endless_texts_are_cut()
+    public void Long_status_messages_are_truncated()
     {
-        var task = (ServiceTask)Decide(Said(TaskState.Running, new string('x', 100_000))).Single().Value!;
+        var task = (ServiceTask)Decide(Report(TaskState.Running, new string('x', 100_000))).Single().Value!;
         Assert.That(task.Status.Message, Has.Length.EqualTo(2048));
     }
 
@@ -122,7 +122,7 @@ public sealed class StatusDecisionTests
         Status = new TaskStatus { State = state, Timestamp = plane.Now },
     }));
 
-    private ReportedStatus Said(TaskState state, string message) => new(Here, new TaskStatusUpdate
+    private ReportedStatus Report(TaskState state, string message) => new(Here, new TaskStatusUpdate
     {
         TaskId = Id, Status = new TaskStatus { State = state, Message = message, Timestamp = plane.Now.AddSeconds(1) },
     });

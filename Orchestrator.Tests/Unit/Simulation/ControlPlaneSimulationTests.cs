@@ -9,10 +9,10 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Simulation;
 
-/// <summary>A small cluster under a random life: first nothing bad may happen, then, left alone, all that was asked for must.</summary>
+/// <summary>A small cluster under random events: checks safety throughout, and convergence after they stop.</summary>
 public sealed class ControlPlaneSimulationTests
 {
-    /// <summary>Lives of this many seeds are a test each; those of others are short, and come in hundreds.</summary>
+    /// <summary>The number of seeds with a long run and their own test. Others get short runs, in batches.</summary>
     private const int Long = 40;
 
     private const int Hundred = 100;
@@ -21,38 +21,38 @@ public sealed class ControlPlaneSimulationTests
     private static readonly int SeedsPerHundred = TestScale.Choose(sample: 10, all: 20, longRun: Hundred);
 
     [Test]
-    public void Whatever_happens_nothing_is_overcommitted_and_in_the_end_everything_runs([Seeds(Long)] int seed)
+    public void Random_events_never_overcommit_a_node_and_the_cluster_converges([Seeds(Long)] int seed)
     {
         var plane = new ControlPlane(seed);
         if (seed % 2 == 0)
             AddNetworks(plane);
         if (seed % 4 == 0)
             plane.Propose(new Transaction { Format = Formats.Lifecycle });
-        Live(plane, seed, steps: 120);
+        Simulate(plane, seed, steps: 120);
         if (seed % 2 != 0)
             Assert.That(plane.Log.Select(command => Formats.Of(RecordSerializer.Deserialize<Transaction>(command))),
                 Is.All.EqualTo(Formats.Lowest), "a cluster that has no higher level writes only what older managers read");
     }
 
     [Test]
-    public void No_address_is_given_twice_or_lost_in_a_hundred_short_lives([Range(1, 10)] int hundred)
+    public void No_address_is_duplicated_or_leaked_in_short_runs([Range(1, 10)] int hundred)
     {
         for (var seed = hundred * Hundred; seed < (hundred * Hundred) + SeedsPerHundred; seed++)
         {
             var plane = new ControlPlane(seed);
             AddNetworks(plane);
-            Live(plane, seed, steps: 20);
+            Simulate(plane, seed, steps: 20);
         }
     }
 
-    /// <summary>Some ten minutes; what it finds becomes a life of its own.</summary>
+    /// <summary>Takes about ten minutes. Add a separate test for any failure that it finds.</summary>
     [Test, Category("Long")]
-    public void Every_kind_of_service_comes_to_what_was_asked_for_in_many_lives([Range(100, 299)] int hundred) =>
-        Every_kind_of_service_comes_to_what_was_asked_for_in_a_hundred_lives(hundred);
+    public void Every_service_mode_converges_in_many_runs([Range(100, 299)] int hundred) =>
+        Every_service_mode_converges_in_a_batch_of_runs(hundred);
 
-    /// <summary>All managers are new: every kind of service, and every way to update it.</summary>
+    /// <summary>No manager is of an older version, so all service modes and update policies are covered.</summary>
     [Test]
-    public void Every_kind_of_service_comes_to_what_was_asked_for_in_a_hundred_lives([Range(21, 23)] int hundred)
+    public void Every_service_mode_converges_in_a_batch_of_runs([Range(21, 23)] int hundred)
     {
         for (var seed = hundred * Hundred; seed < (hundred * Hundred) + SeedsPerHundred; seed++)
         {
@@ -60,11 +60,11 @@ public sealed class ControlPlaneSimulationTests
             plane.Propose(new Transaction { Format = Formats.Lifecycle });
             if (seed % 2 == 0)
                 AddNetworks(plane);
-            Live(plane, seed, steps: 60);
+            Simulate(plane, seed, steps: 60);
         }
     }
 
-    private static void Live(ControlPlane plane, int seed, int steps)
+    private static void Simulate(ControlPlane plane, int seed, int steps)
     {
         for (var i = 0; i < 4; i++)
             AddNode(plane, $"n{i}");
@@ -86,14 +86,14 @@ public sealed class ControlPlaneSimulationTests
         AssertNothingIsLeft(plane, seed);
     }
 
-    /// <returns>nobody wanted anything: the nodes only did what they were told</returns>
+    /// <returns>True if only the agents acted, without a user request or a fault.</returns>
     private static bool Disturb(ControlPlane plane)
     {
         var node = plane.State.Nodes.Keys.ElementAt(plane.Random.Next(plane.State.Nodes.Count));
         switch (plane.Random.Next(21))
         {
             case 15: plane.ChangeLeader(); break;
-            case 16: DecideOnlyToBeOvertaken(plane); break;
+            case 16: ProposeStaleSchedule(plane); break;
             case 17 when HasNetworks(plane): AttachOrDetach(plane); break;
             case 18 when HasNetworks(plane): plane.ChangeNode(node, old => WithNetworking(old, plane.Random.Next(2) == 0 ? "nft is missing" : "")); break;
             case 19 when HasNetworks(plane): ChangeNetworks(plane); break;
@@ -106,7 +106,7 @@ public sealed class ControlPlaneSimulationTests
             case 6: FailSomeTask(plane); break;
             case 7: ReplaceNode(plane, node); break;
             case 8: RandomService(plane, id => Recreate(plane, id)); break;
-            case 9: MakeAnOldDecisionAgain(plane); break;
+            case 9: ProposeStaleDecision(plane); break;
             case 10: Rebalance(plane); break;
             case 11: plane.RunAgents(share: 0.3); return true;
             default: plane.RunAgents(); return true;
@@ -148,7 +148,7 @@ public sealed class ControlPlaneSimulationTests
                 $"seed {seed}: {slot.Key}");
     }
 
-    /// <summary>Told to run, where it is.</summary>
+    /// <summary>The task is active, desired to run, and not being evicted.</summary>
     private static bool MayRun(ServiceTask task) => task is { Desired: TaskState.Running or TaskState.Complete, Eviction: null }
         && !task.Status.State.IsTerminal();
 
@@ -157,12 +157,12 @@ public sealed class ControlPlaneSimulationTests
         if (service.Spec.Mode.IsJob)
         {
             var last = service.Job!.Newest!;
-            Assert.That(last.IsOpen && !plane.Wanted(service.Id).Any(WaitsForRoom), Is.False, $"seed {seed}: job {last}");
+            Assert.That(last.IsOpen && !plane.Wanted(service.Id).Any(IsUnschedulable), Is.False, $"seed {seed}: job {last}");
             return;
         }
         var running = plane.Running(service.Id);
         var waiting = plane.Wanted(service.Id).Except(running).ToArray();
-        // What waits for resources takes up the room of an update: the rest of it waits too.
+        // A task that waits for resources counts against the update's parallelism, so the rest of the update waits too.
         if (waiting.Length == 0 && service.UpdateStatus is not { IsPaused: true })
             Assert.That(running.Select(task => task.Revision), Is.All.EqualTo(service.TemplateRevision), $"seed {seed}");
         foreach (var error in waiting.Select(task => task.Status.Error))
@@ -175,9 +175,9 @@ public sealed class ControlPlaneSimulationTests
             service.Spec.Mode.IsPerNode ? plane.State.Nodes.Count : (int)service.Spec.Mode.Replicas), $"seed {seed}");
     }
 
-    private static bool WaitsForRoom(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
+    private static bool IsUnschedulable(ServiceTask task) => task is { NodeId: null, Status.Error.Length: > 0 };
 
-    /// <summary>Every network could go.</summary>
+    /// <summary>After all services and containers are deleted, no network is in use.</summary>
     private static void AssertNothingIsLeft(ControlPlane plane, int seed)
     {
         plane.Apply([.. plane.State.Services.Values.Select(Change.Delete), .. plane.State.Containers.Values.Select(Change.Delete)]);
@@ -200,8 +200,8 @@ public sealed class ControlPlaneSimulationTests
     private static Node WithNetworking(Node node, string error) =>
         node with { Description = node.Description with { Networking = new NodeNetworking { Error = error } } };
 
-    /// <summary>What a leader decided is written when others have taken what it gave, or not at all.</summary>
-    private static void DecideOnlyToBeOvertaken(ControlPlane plane)
+    /// <summary>Proposes a scheduling decision late, when its allocations may already be taken.</summary>
+    private static void ProposeStaleSchedule(ControlPlane plane)
     {
         AddService(plane);
         foreach (var key in plane.State.ServicesWithHistory.ToArray())
@@ -228,7 +228,7 @@ public sealed class ControlPlaneSimulationTests
             }));
     }
 
-    /// <summary>One more, or one less where nobody uses it.</summary>
+    /// <summary>Adds a network, or deletes one if it is unused.</summary>
     private static void ChangeNetworks(ControlPlane plane)
     {
         if (plane.State.Networks.Count < 4)
@@ -297,14 +297,14 @@ public sealed class ControlPlaneSimulationTests
         },
         template: false);
 
-    /// <summary>Down or not, it is taken out of the cluster, and another comes.</summary>
+    /// <summary>Removes the node, down or not, and adds a new one.</summary>
     private static void ReplaceNode(ControlPlane plane, string node)
     {
         plane.Apply(Change.Delete(plane.State.Node(new NodeId(node))!));
         AddNode(plane, $"n{plane.State.Index}");
     }
 
-    /// <summary>Another service of the same name, before the tasks of the first have ended.</summary>
+    /// <summary>Replaces the service by a new one of the same name before the old tasks have ended.</summary>
     private static void Recreate(ControlPlane plane, ServiceId id)
     {
         var old = plane.State.Service(id)!;
@@ -319,8 +319,8 @@ public sealed class ControlPlaneSimulationTests
             ]);
     }
 
-    /// <summary>As after a proposal that seemed to have failed and was written all the same.</summary>
-    private static void MakeAnOldDecisionAgain(ControlPlane plane)
+    /// <summary>Proposes a stale decision, as after a proposal that seemed to fail but was committed.</summary>
+    private static void ProposeStaleDecision(ControlPlane plane)
     {
         var before = plane.State;
         plane.RunAgents(share: 0.3);

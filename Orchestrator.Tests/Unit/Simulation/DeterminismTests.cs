@@ -6,13 +6,13 @@ namespace Orchestrator.Tests.Unit.Simulation;
 public sealed class DeterminismTests
 {
     /// <summary>
-    /// Made by another process than the one that runs this test: hash seeds and start-up order differ, the state must not.
-    /// A wanted change of the format or of the decisions changes it; then put the new value here.
+    /// Computed in another process, with other hash seeds and start-up order. The state must be identical anyway.
+    /// Update this value after an intended change to the format or to the controllers' decisions.
     /// </summary>
     private const string Fingerprint = "63ed3eab58f34621f53b380423e4814d6531de954c0ed18cf1a917633a8897ff";
 
     [Test]
-    public void The_same_life_gives_the_same_log_and_the_same_snapshot_in_every_process()
+    public void The_same_events_give_the_same_log_and_snapshot_in_every_process()
     {
         var plane = new ControlPlane(seed: 42);
         foreach (var name in new[] { "a", "b", "c" })

@@ -2,10 +2,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Simulation;
 
-/// <summary>Who has which address, port and number, by the rows alone, in the plainest words.</summary>
+/// <summary>A naive model of address, port and node number claims, computed from the stored objects alone.</summary>
 internal static class NetworkLedger
 {
-    /// <summary>Nobody has what another has, all have what they need, and nothing is kept from others for nobody.</summary>
+    /// <summary>Asserts that no claim is duplicated, missing or leaked.</summary>
     public static void AssertHolds(StateSnapshot state, int seed)
     {
         var claims = new List<string>();
@@ -34,7 +34,7 @@ internal static class NetworkLedger
             && !claim.StartsWith(FeatureIndex.Prefix, StringComparison.Ordinal)), Is.EqualTo(claims), $"seed {seed}");
     }
 
-    /// <summary>All that are in use, IPv4 only.</summary>
+    /// <summary>All IPv4 addresses in use.</summary>
     public static IEnumerable<string> Addresses(StateSnapshot state) => state.Claims.Keys
         .Where(claim => claim.StartsWith("network/", StringComparison.Ordinal) && claim.Contains('.', StringComparison.Ordinal))
         .Select(claim => claim.Split('/')[2]);

@@ -5,16 +5,16 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Tests.Unit.Simulation;
 
 /// <summary>
-/// What runs goes on, unless something newer takes its slot, or has done its work, or nobody wants the slot, or its reason is written
-/// at it.
+/// A running task may be stopped only if another task takes its slot or has completed its work, the slot is no longer
+/// desired, or a reason is recorded on the task.
 /// </summary>
 internal static class UnexplainedStops
 {
-    /// <summary>Tasks that ran well and are to stop since the state before, and nobody knows why.</summary>
+    /// <summary>Tasks that were running in the earlier state and are now being stopped without a reason.</summary>
     public static IEnumerable<ServiceTask> Between(StateSnapshot before, StateSnapshot now) => now.Tasks.Values.Where(task =>
         task.Desired > TaskState.Complete && before.Tasks.TryGetValue(task.Key, out var old) && Is(before, old, now, task));
 
-    /// <param name="old">the task as it was before</param>
+    /// <param name="old">The task in the earlier state.</param>
     public static bool Is(StateSnapshot before, ServiceTask old, StateSnapshot now, ServiceTask task) =>
         task is { Desired: > TaskState.Complete, Eviction: null, Status.State: TaskState.Running or TaskState.Shutdown }
         && old is { Desired: <= TaskState.Complete, Status.State: TaskState.Running }

@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>Whatever people bring, there is a plan or a <see cref="ComposeException"/>, and soon.</summary>
+/// <summary>Any input quickly yields a plan or a <see cref="ComposeException"/>.</summary>
 public sealed class ComposeLimitsTests
 {
     private const string Sample = """
@@ -87,15 +87,15 @@ public sealed class ComposeLimitsTests
     [TestCase("services: { a: { extends: b }, b: { extends: a } }", "extends itself")]
     [TestCase("services: { a: { image: x, depends_on: [b] }, b: { image: x, depends_on: [a] } }", "depends on itself")]
     [TestCase("services: { a: &a { image: x, deploy: *a } }", "before anchor &a is fully defined")]
-    public void Rings_are_found(string text, string problem) =>
+    public void Compose_cycles_are_detected(string text, string problem) =>
         Assert.That(ProblemsOf(text), Has.Some.Contains(problem));
 
     [Test]
-    public void A_file_that_is_too_large_is_not_looked_at() =>
+    public void An_oversized_Compose_file_is_rejected() =>
         Assert.That(ProblemsOf(new string('#', 1_000_001)), Has.Some.Contains("the limit is 1000000 bytes"));
 
     [Test]
-    public void Files_of_other_editors_are_read()
+    public void Files_with_a_BOM_and_CRLF_are_read()
     {
         const string text = "services:\r\n  web:\r\n    image: nginx\r\n";
         foreach (var encoding in new Encoding[] { new UTF8Encoding(true), Encoding.Unicode, Encoding.BigEndianUnicode })

@@ -8,8 +8,8 @@ using Orchestrator.Tests.Unit.Builders;
 namespace Orchestrator.Tests.Unit.Stacks;
 
 /// <summary>
-/// Files, and what comes of them. The first line has the Compose files that are named, profiles (<c>profile:debug</c>)
-/// and the environment; each file follows behind its name, and at last what is said and planned.
+/// Golden tests of Compose planning. A scenario's first line lists the Compose files, profiles (<c>profile:debug</c>)
+/// and environment variables. Then come the files, each after its name, and finally the expected messages and plan.
 /// </summary>
 public sealed class ComposeStoryTests
 {
@@ -18,7 +18,7 @@ public sealed class ComposeStoryTests
     private const string Folder = "/home/ann/shop";
 
     [TestCaseSource(nameof(Names))]
-    public void A_story_is_planned_as_written(string name) => Stories.Check("compose", name, Play);
+    public void A_Compose_scenario_matches_its_golden_plan(string name) => Stories.Check("compose", name, Play);
 
     private static IEnumerable<string> Names => Stories.Names("compose");
 
@@ -29,12 +29,12 @@ public sealed class ComposeStoryTests
         var words = parts[0].Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var files = parts[1..].Select(part => part.Split('\n', 2))
             .ToDictionary(part => Path.GetFullPath(part[0], Folder), part => Encoding.UTF8.GetBytes(part[1] + "\n"));
-        var said = new StringBuilder(given).Append(PlanMark).Append('\n');
+        var sb = new StringBuilder(given).Append(PlanMark).Append('\n');
         var variables = words.Where(word => word.Contains('=', StringComparison.Ordinal)).Select(word => word.Split('=', 2))
             .ToDictionary(pair => pair[0], pair => pair[1]);
         try
         {
-            Tell(said, StackPlanner.Plan(new ComposeInput
+            Print(sb, StackPlanner.Plan(new ComposeInput
             {
                 Name = "shop",
                 Files = [.. words.Where(word => word.EndsWith(".yml", StringComparison.Ordinal))],
@@ -47,39 +47,39 @@ public sealed class ComposeStoryTests
         }
         catch (ComposeException e)
         {
-            said.AppendJoin('\n', e.Problems).Append('\n');
+            sb.AppendJoin('\n', e.Problems).Append('\n');
         }
-        return said.ToString();
+        return sb.ToString();
     }
 
-    private static void Tell(StringBuilder said, StackPlan plan)
+    private static void Print(StringBuilder sb, StackPlan plan)
     {
         foreach (var warning in plan.Warnings)
-            said.Append(warning).Append('\n');
+            sb.Append(warning).Append('\n');
         foreach (var network in plan.Networks)
-            Tell(said, "", $"network {network.Name}", network.Request is null
+            Print(sb, "", $"network {network.Name}", network.Request is null
                 ? "external" : JsonSerializer.SerializeToNode(network.Request, WireJson.Default.NetworkCreateDto));
         foreach (var content in plan.Secrets.Concat(plan.Configs))
-            said.Append(content.Name).Append(" = ")
+            sb.Append(content.Name).Append(" = ")
                 .Append(content.Request is null ? "external" : Encoding.UTF8.GetString(content.Request.Data!.Value.Span).Trim()).Append('\n');
         foreach (var service in plan.Services)
         {
-            said.Append('\n').Append(service.Key).Append('\n');
-            Tell(said, "  ", "", JsonSerializer.SerializeToNode(service.Spec, WireJson.Default.ServiceSpecDto));
+            sb.Append('\n').Append(service.Key).Append('\n');
+            Print(sb, "  ", "", JsonSerializer.SerializeToNode(service.Spec, WireJson.Default.ServiceSpecDto));
         }
     }
 
-    /// <summary>A line for each value that says something.</summary>
-    private static void Tell(StringBuilder said, string indent, string path, JsonNode? node)
+    /// <summary>Prints one line for each non-default value.</summary>
+    private static void Print(StringBuilder sb, string indent, string path, JsonNode? node)
     {
         if (node is JsonObject map)
         {
             foreach (var (key, value) in map.Where(pair => pair.Key is not ("com.docker.stack.namespace" or "com.docker.stack.image" or "Name")))
-                Tell(said, indent, key is "TaskTemplate" or "ContainerSpec" ? path : path.Length == 0 ? key : $"{path}.{key}", value);
+                Print(sb, indent, key is "TaskTemplate" or "ContainerSpec" ? path : path.Length == 0 ? key : $"{path}.{key}", value);
         }
         else if (node is not null && node.ToJsonString() is var text && text is not ("0" or "\"\"" or "false" or "[]"))
         {
-            said.Append(indent).Append(path).Append(" = ").Append(text.Replace("\\u0022", "\\\"", StringComparison.Ordinal)).Append('\n');
+            sb.Append(indent).Append(path).Append(" = ").Append(text.Replace("\\u0022", "\\\"", StringComparison.Ordinal)).Append('\n');
         }
     }
 }

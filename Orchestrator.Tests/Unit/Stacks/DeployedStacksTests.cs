@@ -4,13 +4,13 @@ using Orchestrator.Tests.Support.Stacks;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>The files of <see cref="DockerStacksTests"/>, from the command line to the managers and back.</summary>
+/// <summary>Deploys the files of <see cref="DockerStacksTests"/> through the CLI to a manager.</summary>
 public sealed class DeployedStacksTests
 {
     private static IEnumerable<string> Cases => DockerStacksTests.ValidCases;
 
     [TestCaseSource(nameof(Cases))]
-    public async Task A_stack_that_is_deployed_again_is_not_changed_and_leaves_nothing_when_it_goes(string name)
+    public async Task Redeploying_a_stack_changes_nothing_and_removing_it_leaves_nothing(string name)
     {
         if (PublicStacks.Folder is not { } folder)
         {

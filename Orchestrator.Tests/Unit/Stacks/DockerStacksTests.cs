@@ -9,8 +9,8 @@ using Orchestrator.Tests.Support.Stacks;
 namespace Orchestrator.Tests.Unit.Stacks;
 
 /// <summary>
-/// Files that people deploy, and what Docker makes of them: <c>compose/shared</c> in the folder that
-/// <c>SWARMNET_TEST_FILES</c> names. Where a plan means to be another one, <see cref="MeantDifferences"/> says why.
+/// Compares plans for real-world Compose files with what Docker deploys. The files are in <c>compose/shared</c> under
+/// <c>SWARMNET_TEST_FILES</c>. <see cref="MeantDifferences"/> explains the intended differences.
 /// </summary>
 public sealed class DockerStacksTests
 {
@@ -47,7 +47,7 @@ public sealed class DockerStacksTests
     }
 
     [TestCaseSource(nameof(ValidCases))]
-    public void Files_that_are_printed_as_one_are_planned_the_same(string name)
+    public void The_merged_file_gives_the_same_plan(string name)
     {
         if (PublicStacks.Folder is null)
             Assert.Ignore("SWARMNET_TEST_FILES names no folder");

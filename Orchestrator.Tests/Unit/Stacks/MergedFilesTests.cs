@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>Files that <c>stack config</c> makes one of.</summary>
+/// <summary>How <c>stack config</c> merges Compose files.</summary>
 public sealed class MergedFilesTests
 {
     private static readonly Dictionary<string, string> Files = new()

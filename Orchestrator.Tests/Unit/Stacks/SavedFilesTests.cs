@@ -5,7 +5,7 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>Files as editors save them and people type them: they mean the same, or the cause is named.</summary>
+/// <summary>Editor encodings and typing mistakes either make no difference or get a specific message.</summary>
 public sealed class SavedFilesTests
 {
     private const string Compose = """
@@ -44,21 +44,21 @@ public sealed class SavedFilesTests
     [TestCase("    image:", "\u00a0\u00a0\u00a0\u00a0image:", "compose.yml:3: this line contains a non-breaking space")]
     [TestCase("image: nginx", "image:\u00a0nginx", "compose.yml:3: this line contains a non-breaking space")]
     [TestCase("web:\n    image: nginx", "web: { image:\u00a0nginx }", "compose.yml:2: this line contains a non-breaking space")]
-    public void What_the_eye_does_not_see_is_named(string typed, string instead, string problem) => Assert.That(
+    public void Errors_name_tabs_and_non_breaking_spaces(string typed, string instead, string problem) => Assert.That(
         () => Plan(Utf8(Compose.Replace(typed, instead, StringComparison.Ordinal)), []),
         Throws.TypeOf<ComposeException>().With.Message.StartsWith(problem));
 
     [Test]
-    public void Quotes_of_word_processors_are_told() => Assert.That(
+    public void Typographic_quotes_get_a_warning() => Assert.That(
         Plan(Utf8("services:\n  web:\n    image: nginx\n    user: “ann”\n    hostname: '‘a’'\n"), []).Warnings.Single().ToString(),
         Does.StartWith("compose.yml:4: warning: typographic quotes become part of the value"));
 
     [Test]
-    public void An_empty_file_is_called_so() => Assert.That(
+    public void An_empty_Compose_file_is_reported_as_empty() => Assert.That(
         () => Plan([], []), Throws.TypeOf<ComposeException>().With.Message.Contains("the file is empty: a Compose file must be a map"));
 
     [Test]
-    public void A_password_with_a_dollar_is_not_repeated() => Assert.That(
+    public void An_interpolation_error_does_not_echo_the_password() => Assert.That(
         () => Plan(Utf8("services:\n  web:\n    image: nginx\n    environment:\n      PASSWORD: hunter${\n"), []),
         Throws.TypeOf<ComposeException>().With.Message.EqualTo(
             "compose.yml:5: services.web.environment.PASSWORD: ${ must be followed by a variable name; write $$ for a literal $"));

@@ -47,7 +47,7 @@ public sealed class StackDeployTests
     public async Task StopAsync() => await daemon.DisposeAsync();
 
     [Test]
-    public async Task All_is_created_in_the_order_in_which_it_is_needed()
+    public async Task Stack_objects_are_created_in_dependency_order()
     {
         Empty();
         var outcome = await folder.RunAsync("deploy -d --resolve-image never shop");
@@ -71,7 +71,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task What_is_there_already_gets_no_request()
+    public async Task Unchanged_stack_objects_are_not_updated()
     {
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same);
@@ -82,7 +82,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task Another_content_is_a_version_under_the_same_name()
+    public async Task Changed_secret_data_becomes_a_new_version_under_the_same_name()
     {
         Deployed().On("POST /secrets/secret1/update", """{"message":"only updates to Labels are allowed"}""", 400)
             .On("POST /secrets/secret1/versions", """{"ID":"secret2"}""", 201)
@@ -97,7 +97,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task One_of_others_with_the_same_content_is_taken_and_stays_theirs()
+    public async Task A_foreign_config_with_the_same_data_is_used_but_not_adopted()
     {
         Deployed(configs: Page.Replace("com.docker.stack.namespace", "owner", StringComparison.Ordinal))
             .On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
@@ -119,18 +119,18 @@ public sealed class StackDeployTests
 
     [TestCase(Page, "0 of 1 task would be replaced")]
     [TestCase("[]", "the job would run again")]
-    public async Task A_job_runs_again_for_another_file_and_not_for_a_new_version(string known, string told)
+    public async Task A_job_runs_again_for_another_file_and_not_for_a_new_version(string known, string expected)
     {
         folder = new StackFolder(daemon.Address, """
             services: { web: { image: x, configs: [page], network_mode: none, deploy: { mode: replicated-job } } }
             configs: { page: { content: new } }
             """);
         Deployed(configs: known).On("POST /swarmnet/v1/services/web1/changes", Same);
-        Assert.That((await folder.RunAsync("diff --resolve-image never shop")).Out, Does.Contain($"~ service shop_web: {told}\n"));
+        Assert.That((await folder.RunAsync("diff --resolve-image never shop")).Out, Does.Contain($"~ service shop_web: {expected}\n"));
     }
 
     [Test]
-    public async Task A_dry_run_tells_each_field_and_sends_nothing()
+    public async Task A_dry_run_prints_each_changed_field_and_sends_nothing()
     {
         Deployed(networks: "[]", secrets: "[]").On("POST /swarmnet/v1/services/web1/changes", Other)
             .On("POST /swarmnet/v1/services/db1/changes", """{"Changes":[],"Tasks":3}""");
@@ -162,7 +162,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task All_errors_are_told_at_once_and_nothing_is_sent()
+    public async Task All_Compose_errors_are_reported_at_once_and_nothing_is_sent()
     {
         folder.Files["compose.yaml"] = "services:\n  web: { image: nginx, prots: [80] }\n  db: { image: X Y, cpu_shares: 2 }\n";
         var outcome = await folder.RunAsync("deploy shop");
@@ -173,7 +173,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task What_others_have_to_make_is_looked_for_before_anything_is_created()
+    public async Task External_objects_are_checked_before_anything_is_created()
     {
         Empty();
         folder.Files["compose.yaml"] = """
@@ -189,7 +189,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task What_the_managers_refuse_is_told_by_its_line_before_anything_is_created()
+    public async Task Manager_rejections_are_reported_by_line_before_anything_is_created()
     {
         Empty();
         await daemon.DisposeAsync();
@@ -204,7 +204,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task Who_needs_the_port_of_another_comes_after_it()
+    public async Task A_service_is_updated_after_the_one_whose_port_it_takes()
     {
         const string taken = """{"message":"port '80' is already in use by service 'shop_web' (web1) as an ingress port"}""";
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Other)
@@ -217,20 +217,20 @@ public sealed class StackDeployTests
     [TestCase("always", "nginx:1@sha256:new")]
     [TestCase("changed", "nginx:1@sha256:old")]
     [TestCase("never", "nginx:1@sha256:old")]
-    public async Task A_pinned_image_stays_unless_the_registry_is_to_be_asked(string when, string image)
+    public async Task A_pinned_digest_is_kept_unless_resolve_image_is_always(string when, string image)
     {
         var (old, now) = (new string('a', 64), new string('b', 64));
         folder = new StackFolder(daemon.Address, "services: { web: { image: nginx:1, network_mode: none } }");
         Deployed(image: $"nginx:1@sha256:{old}").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("GET /distribution/nginx:1/json", $$$"""{"Descriptor":{"digest":"sha256:{{{now}}}"} }""");
         Assert.That((await folder.RunAsync($"deploy -d --resolve-image {when} shop")).ExitCode, Is.Zero);
-        var asked = JsonNode.Parse(daemon.Seen.Single(seen => seen.Path.EndsWith("/changes", StringComparison.Ordinal)).Body)!;
-        Assert.That((string)asked["TaskTemplate"]!["ContainerSpec"]!["Image"]!,
+        var requested = JsonNode.Parse(daemon.Seen.Single(seen => seen.Path.EndsWith("/changes", StringComparison.Ordinal)).Body)!;
+        Assert.That((string)requested["TaskTemplate"]!["ContainerSpec"]!["Image"]!,
             Is.EqualTo(image.Replace("old", old, StringComparison.Ordinal).Replace("new", now, StringComparison.Ordinal)));
     }
 
     [Test]
-    public async Task Credentials_go_along_also_when_nothing_else_is_new()
+    public async Task Registry_credentials_are_sent_even_without_other_changes()
     {
         folder.Files["../.docker/config.json"] = """{"auths":{"https://index.docker.io/v1/":{"auth":"Ym9iOmh1Yg=="}}}""";
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
@@ -242,7 +242,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task It_waits_until_all_services_run()
+    public async Task Deploy_waits_until_all_services_run()
     {
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same).On("GET /nodes", "[]").On("GET /tasks", "[]").On("GET /tasks", $"[{Task("web1")}]")
@@ -253,7 +253,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task A_service_that_does_not_run_in_time_says_why()
+    public async Task A_deploy_timeout_reports_why_services_have_not_converged()
     {
         Deployed().On("POST /secrets/secret1/update", "").On("POST /swarmnet/v1/services/web1/changes", Same)
             .On("POST /swarmnet/v1/services/db1/changes", Same).On("GET /nodes", "[]")
@@ -303,7 +303,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task Standard_input_is_a_file_too_and_without_any_that_is_said()
+    public async Task Deploy_reads_stdin_and_reports_a_missing_Compose_file()
     {
         Empty();
         folder = new StackFolder(daemon.Address, "") { Input = "services: { a: { image: x, prots: [] } }" };
@@ -316,7 +316,7 @@ public sealed class StackDeployTests
     }
 
     [Test]
-    public async Task A_file_that_cannot_be_read_is_told()
+    public async Task An_unreadable_Compose_file_is_reported()
     {
         var outcome = await CliRun.RunAsync(
             context => context with { ReadFile = path => throw new UnauthorizedAccessException($"{path} is not yours") }, ["stack", "config"]);

@@ -2,7 +2,7 @@ using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>Docker's columns and words for stacks that are there.</summary>
+/// <summary>The commands for deployed stacks use Docker's columns and messages.</summary>
 public sealed class StackListingTests
 {
     private const string Services = """
@@ -21,7 +21,7 @@ public sealed class StackListingTests
     }
 
     [Test]
-    public async Task The_services_of_one_are_found_by_its_label()
+    public async Task The_services_of_a_stack_are_found_by_its_label()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services", Services).On("GET /services", "[]");
         var outcome = await CliRun.RunAsync(daemon, "stack", "services", "--filter", "mode=replicated", "st");
@@ -32,7 +32,7 @@ public sealed class StackListingTests
     }
 
     [Test]
-    public async Task Its_tasks_are_those_of_all_its_services()
+    public async Task Stack_ps_lists_the_tasks_of_all_services()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services", Services).On("GET /nodes", "[]").On("GET /tasks", """
             [{"ID":"t1","ServiceID":"zbziqjxirpubzbomnrl9t50dr","Slot":1,"DesiredState":"running","Status":{"State":"running"} }]
@@ -43,7 +43,7 @@ public sealed class StackListingTests
     }
 
     [Test]
-    public async Task A_stack_goes_in_the_order_in_which_it_can()
+    public async Task A_stack_is_removed_in_dependency_order()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services", Services).On("GET /services", "[]")
             .On("GET /secrets", """[{"ID":"s1","Spec":{"Name":"st_key"} }]""").On("GET /secrets", "[]").On("GET /configs", "[]")
@@ -68,7 +68,7 @@ public sealed class StackListingTests
     }
 
     [Test]
-    public async Task What_cannot_be_removed_is_told_and_the_rest_goes()
+    public async Task Stack_rm_reports_failures_and_removes_the_rest()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /services", "[]").On("GET /secrets", "[]").On("GET /configs", "[]")
             .On("GET /networks", """[{"Id":"n1","Name":"a"},{"Id":"n2","Name":"b"}]""")
@@ -79,7 +79,7 @@ public sealed class StackListingTests
     }
 
     [Test]
-    public async Task Files_are_printed_as_one()
+    public async Task Stack_config_prints_the_merged_files()
     {
         var folder = new StackFolder("unix:///nowhere", """
             services:

@@ -5,7 +5,7 @@ using Orchestrator.Contracts;
 
 namespace Orchestrator.Tests.Unit.Stacks;
 
-/// <summary>What a plan and the cluster's state come to, without a cluster.</summary>
+/// <summary>The deployment steps computed from a plan and a cluster state.</summary>
 public sealed class StackStepsTests
 {
     private const string Files = """
@@ -44,7 +44,7 @@ public sealed class StackStepsTests
     };
 
     [Test]
-    public void An_empty_cluster_gets_all_but_what_others_make()
+    public void An_empty_cluster_gets_everything_but_external_objects()
     {
         var steps = StackSteps.Between(Plan, new StackState(), prunes: true);
         Assert.That(steps.Networks.Select(network => network.Name), Is.EqualTo(new[] { "shop_front" }));
@@ -54,7 +54,7 @@ public sealed class StackStepsTests
     }
 
     [Test]
-    public void What_is_there_stays_as_it_is()
+    public void A_deployed_stack_needs_no_steps()
     {
         var steps = StackSteps.Between(Plan, Deployed, prunes: false);
         var same = steps with { Services = [steps.Services.Single() with { Change = new ServiceChangeDto() }] };
@@ -64,7 +64,7 @@ public sealed class StackStepsTests
     }
 
     [Test]
-    public void Another_content_or_label_is_another_step()
+    public void Changed_data_and_changed_labels_give_different_steps()
     {
         var labelled = File("shop_page", "shop", "hello");
         labelled.Spec.Labels = new Dictionary<string, string>(labelled.Spec.Labels!) { ["team"] = "a" };
@@ -83,7 +83,7 @@ public sealed class StackStepsTests
         Assert.That(StackSteps.Between(Plan, Deployed, prunes: true).Removed.Single().Spec.Name, Is.EqualTo("shop_old"));
 
     [Test]
-    public void What_does_not_go_with_the_cluster_is_told_by_its_line()
+    public void Conflicts_with_the_cluster_are_reported_by_line()
     {
         var conflicts = ConflictsWith(new StackState
         {
@@ -112,7 +112,7 @@ public sealed class StackStepsTests
     }
 
     [Test]
-    public void Another_content_is_not_given_to_what_others_made()
+    public void Foreign_secrets_and_configs_are_not_overwritten()
     {
         var conflicts = ConflictsWith(Deployed with
         {

@@ -7,8 +7,8 @@ using Orchestrator.Tests.Unit.Serialization;
 namespace Orchestrator.Tests.Unit.Store;
 
 /// <summary>
-/// The records in log and snapshots are those of their format: another version of the program reads the same or stops.
-/// <c>REWRITE=1</c> writes their shape anew, but never under the same format.
+/// Log and snapshot records change only with the format number, so another version reads them correctly or stops.
+/// <c>REWRITE=1</c> regenerates the recorded shape, but only for a new format number.
 /// </summary>
 public sealed class LogShapeTests
 {

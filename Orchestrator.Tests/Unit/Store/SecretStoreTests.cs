@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Tests.Unit.Store;
 
-/// <summary>Secrets and configs in the replicated state, and the services that name them.</summary>
+/// <summary>Secrets and configs in the replicated state, and the services that reference them.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class SecretStoreTests
 {
@@ -29,10 +29,10 @@ public sealed class SecretStoreTests
     }
 
     [Test]
-    public void What_a_service_names_stays_until_the_service_goes()
+    public void A_referenced_secret_cannot_be_deleted_before_its_service()
     {
         plane.Apply(Change.Create(Secret("1", "db")));
-        var web = plane.AddService("web", 1, spec => Naming(spec, "1", "db"));
+        var web = plane.AddService("web", 1, spec => WithRef(spec, "1", "db"));
         Assert.That(RefusalOf(Change.Delete(plane.State.Secrets["1"])), Is.EqualTo(new Refusal(RefusalKind.InUse, "Secrets/1")));
         plane.Apply(Change.Delete(plane.State.Service(web)!));
         plane.Apply(Change.Delete(plane.State.Secrets["1"]));
@@ -45,7 +45,7 @@ public sealed class SecretStoreTests
     public void A_service_names_a_secret_by_id_and_name(string id, string name, string? problem)
     {
         plane.Apply(Change.Create(Secret("1", "db")));
-        var spec = Naming(new ServiceSpec { Name = "web", Template = new TaskTemplate { Container = new ContainerSpec { Image = "a" } } }, id, name);
+        var spec = WithRef(new ServiceSpec { Name = "web", Template = new TaskTemplate { Container = new ContainerSpec { Image = "a" } } }, id, name);
         Assert.That(ServiceFiles.ProblemOf(plane.State, spec), Is.EqualTo(problem));
         var service = new Service { Id = new ServiceId("web"), Spec = spec };
         Assert.That(ServiceClaims.TryAllocate(plane.State, service, out _, out _), Is.EqualTo(problem is null));
@@ -55,18 +55,18 @@ public sealed class SecretStoreTests
     public void A_service_needs_its_secrets_when_it_is_written()
     {
         plane.Apply(Change.Create(Secret("1", "db")));
-        var late = UserWrites.Create(plane.State, new ServiceId("web"), Naming(
+        var late = UserWrites.Create(plane.State, new ServiceId("web"), WithRef(
             new ServiceSpec { Name = "web", Template = new TaskTemplate { Container = new ContainerSpec { Image = "a" } } }, "1", "db"), plane.Now);
         plane.Apply(Change.Delete(plane.State.Secrets["1"]));
         Assert.That(RefusalOf([.. late]), Is.EqualTo(new Refusal(RefusalKind.Missing, "Secrets/1")));
     }
 
     [Test]
-    public void Only_what_is_about_secrets_needs_the_level_of_secrets()
+    public void Only_changes_that_involve_secrets_need_the_secrets_format()
     {
         plane.Apply(Change.Create(Secret("1", "db")));
         plane.AddService("plain", 1);
-        plane.AddService("named", 1, spec => Naming(spec, "1", "db"));
+        plane.AddService("named", 1, spec => WithRef(spec, "1", "db"));
         var (plain, named) = (plane.State.ServiceNamed("plain")!, plane.State.ServiceNamed("named")!);
         Assert.That(FormatOf(Change.Update(plain)), Is.EqualTo(Formats.Lowest));
         Assert.That(FormatOf(Change.Update(named)), Is.EqualTo(Formats.Secrets));
@@ -78,7 +78,7 @@ public sealed class SecretStoreTests
 
     private static Secret Secret(string id, string name) => new() { Id = new FileId(id), Name = name, Data = new byte[] { 1 } };
 
-    private static ServiceSpec Naming(ServiceSpec spec, string id, string name) => spec with
+    private static ServiceSpec WithRef(ServiceSpec spec, string id, string name) => spec with
     {
         Template = spec.Template with
         {

@@ -29,7 +29,7 @@ public sealed class StateStoreTests
     }
 
     [Test]
-    public void What_is_gone_cannot_change_and_what_exists_cannot_be_created()
+    public void Updating_a_deleted_object_or_creating_an_existing_one_is_refused()
     {
         var node = plane.AddNode("a");
         Assert.That(RefusalOf(Change.Create(node))!.Kind, Is.EqualTo(RefusalKind.Exists));
@@ -38,7 +38,7 @@ public sealed class StateStoreTests
     }
 
     [Test]
-    public void To_delete_or_require_what_was_never_there_is_refused([Values(1, 2)] int kind)
+    public void Deleting_or_requiring_a_missing_object_is_refused([Values(1, 2)] int kind)
     {
         var change = new Change { Kind = (ChangeKind)kind, Table = Table.Revisions, Key = "none" };
         Assert.That(RefusalOf(change), Is.EqualTo(new Refusal(RefusalKind.Missing, "Revisions/none")));
@@ -157,7 +157,7 @@ public sealed class StateStoreTests
     }
 
     [Test]
-    public async Task A_watcher_that_falls_far_behind_is_told_what_has_changed_if_it_knows_a_state()
+    public async Task A_lagging_watcher_gets_the_changed_keys_if_it_has_an_earlier_state()
     {
         await using var watch = plane.Store.WatchAsync(1, CancellationToken.None).GetAsyncEnumerator();
         plane.AddNode("a");

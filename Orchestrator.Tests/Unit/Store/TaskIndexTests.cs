@@ -3,14 +3,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Tests.Unit.Store;
 
-/// <summary>Each index says what a look at every task would.</summary>
+/// <summary>Each index agrees with a scan of all tasks.</summary>
 public sealed class TaskIndexTests
 {
-    /// <summary>Of more tasks of a service those that are placed are counted, see <see cref="ServiceContent"/>.</summary>
-    private const int AboutAsManyAsAreCounted = 32;
+    /// <summary>Above this size, a service keeps counts of placed tasks. See <see cref="ServiceContent"/>.</summary>
+    private const int CountingThreshold = 32;
 
     [Test]
-    public void Indexes_agree_with_the_tasks_through_a_random_life([Seeds(25)] int seed)
+    public void Indexes_agree_with_the_tasks_after_random_changes([Seeds(25)] int seed)
     {
         var random = new Random(seed);
         var plane = new ControlPlane(seed);
@@ -18,7 +18,7 @@ public sealed class TaskIndexTests
             plane.AddNode($"n{node}");
         ServiceId[] ids =
         [
-            plane.AddService("a", AboutAsManyAsAreCounted), plane.AddService("b", 20, WithMemory),
+            plane.AddService("a", CountingThreshold), plane.AddService("b", 20, WithMemory),
             plane.AddService("c", 10, spec => spec with { Labels = StringMap.Empty.Add(ServiceOptions.VolumesFrom.Label, "a,b") }),
         ];
         for (var turn = 0; turn < 25; turn++)
@@ -85,7 +85,7 @@ public sealed class TaskIndexTests
         var node = $"n{random.Next(6)}";
         switch (random.Next(6))
         {
-            case 0 or 1: plane.Scale(id, random.Next(0, 2 * AboutAsManyAsAreCounted)); break;
+            case 0 or 1: plane.Scale(id, random.Next(0, 2 * CountingThreshold)); break;
             case 2: Fail(plane, random); break;
             case 3: plane.SetNodeState(node, random.Next(2) == 0 ? NodeState.Down : NodeState.Ready); break;
             case 4: plane.UpdateService(id, spec => spec with { Labels = StringMap.Empty }, template: true); break;

@@ -69,7 +69,7 @@ public sealed class SyntaxTests
 
     [TestCase("'open")]
     [TestCase("end\\")]
-    public void An_open_end_is_refused(string text) => Assert.That(() => ShellWords.Split(text), Throws.InstanceOf<FormatException>());
+    public void An_unclosed_quote_or_trailing_backslash_is_rejected(string text) => Assert.That(() => ShellWords.Split(text), Throws.InstanceOf<FormatException>());
 
     [Test]
     public void Single_quoted_words_are_read_back_the_same() => Prop.ForAll<NonEmptyString[]>(words =>
@@ -146,7 +146,7 @@ public sealed class SyntaxTests
     [TestCase("2026-11-20T17:00:00.5+01:00", "1795190400.500000000")]
     [TestCase("10m", "1795197000.000000000")]
     [TestCase("1795197600.25", "1795197600.25")]
-    public void Since_is_a_moment_or_an_age(string text, string expected) => Assert.That(
+    public void Since_accepts_a_timestamp_or_a_duration(string text, string expected) => Assert.That(
         TimeSyntax.ParseSince(text, new DateTimeOffset(2026, 11, 20, 18, 0, 0, TimeSpan.Zero)), Is.EqualTo(expected));
 
     [Test]

@@ -37,15 +37,15 @@ internal sealed class FenceTests
     }
 
     [Test]
-    public async Task An_exclusive_task_starts_when_a_leading_manager_has_answered_and_ends_when_none_does()
+    public async Task An_exclusive_task_starts_with_a_lease_and_stops_when_it_expires()
     {
-        Take(Exclusive, Assignments.Of(2));
+        Assign(Exclusive, Assignments.Of(2));
         await _rig.UntilAsync(2, TaskState.Running);
         await _rig.UntilAsync(1, TaskState.Ready);
-        Answer(1);
+        RenewLease(1);
         await _rig.UntilAsync(1, TaskState.Running);
 
-        // The host sleeps: its other clock stands still meanwhile.
+        // The host is suspended: its uptime advances, but the timer clock does not.
         _now = _now with { Time = _now.Time + Exclusiveness.Lease };
         _fence.Look();
 
@@ -53,18 +53,18 @@ internal sealed class FenceTests
         Assert.That(_rig.StatusOf(1)!.Error, Is.EqualTo("stopped by its node: no manager was reachable for 10 s"));
         Assert.That(_rig.StatusOf(2)!.State, Is.EqualTo(TaskState.Running), "it is not exclusive");
 
-        Answer(2);
-        Take(Exclusive);
+        RenewLease(2);
+        Assign(Exclusive);
         Assert.That(_rig.StatusOf(1)!.State, Is.EqualTo(TaskState.Orphaned), "an end is final");
     }
 
-    private void Take(params Assignment[] tasks)
+    private void Assign(params Assignment[] tasks)
     {
         _rig.Worker.Apply(_fence.Hold(Assignments.Complete(1, tasks)));
         _fence.Look();
     }
 
-    private void Answer(ulong number)
+    private void RenewLease(ulong number)
     {
         _lease.Asked(number);
         Assert.That(_lease.Answered(number));

@@ -8,7 +8,7 @@ public sealed class TaskClockTests
     private static readonly DateTimeOffset Now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Test]
-    public void A_retry_that_a_set_clock_has_put_far_off_is_made_now()
+    public void A_retry_runs_now_if_a_clock_change_moved_it_far_ahead()
     {
         var task = TaskRecord.New(Assignments.Of()) with
         {
@@ -21,7 +21,7 @@ public sealed class TaskClockTests
     }
 
     [Test]
-    public async Task A_call_may_be_given_longer_than_a_timer_holds()
+    public async Task A_timeout_may_exceed_the_maximum_timer_duration()
     {
         var answer = await Timed.RunAsync(
             _ => Task.FromResult(7), TimeSpan.FromDays(1000), TimeProvider.System, CancellationToken.None);

@@ -44,7 +44,7 @@ public sealed class TaskEndpointTests
     }
 
     [Test]
-    public async Task A_restarted_task_says_why_and_when_in_labels()
+    public async Task A_restarted_task_has_restart_labels()
     {
         var task = await host.AddTaskAsync(web, 1, TaskState.Pending);
         await host.ApplyAsync(Change.Update(task with
@@ -61,7 +61,7 @@ public sealed class TaskEndpointTests
     [TestCase("on-failure", TaskState.Complete, "shutdown")]
     [TestCase("on-failure", TaskState.Failed, "running")]
     [TestCase("any", TaskState.Rejected, "running")]
-    public async Task What_has_ended_for_good_is_not_wanted_to_run(string condition, TaskState state, string desired)
+    public async Task A_task_that_will_not_restart_has_desired_state_shutdown(string condition, TaskState state, string desired)
     {
         await host.PostAsync("/services/create", $$$$"""
             {"Name":"job","TaskTemplate":{"ContainerSpec":{"Image":"a"},"RestartPolicy":{"Condition":"{{{{condition}}}}"}}}

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.Tests.Unit.Tasks;
 
-/// <summary>Whatever happens to a task, in any order.</summary>
+/// <summary>Invariants of a task under random events in any order.</summary>
 [TestFixture]
 internal sealed class TaskStepperPropertyTests
 {
@@ -56,11 +56,11 @@ internal sealed class TaskStepperPropertyTests
         story ??= new TaskStory(Assignments.Of(desired: TaskState.Ready));
         story.Run();
         foreach (var number in events)
-            Happen(story, Math.Abs(number % 64));
+            ApplyEvent(story, Math.Abs(number % 64));
         return story;
     }
 
-    private static void Happen(TaskStory story, int what)
+    private static void ApplyEvent(TaskStory story, int what)
     {
         var container = story.Container;
         _ = (what % 8) switch

@@ -15,7 +15,7 @@ internal sealed class TaskStepperTests
         new("c1", Assignments.Id(1), ContainerState.Exited) { ExitCode = 0 };
 
     [Test]
-    public void A_task_runs_with_one_preparation_one_start_and_one_look()
+    public void A_task_runs_after_one_prepare_one_start_and_one_inspect()
     {
         var story = new TaskStory();
 
@@ -71,7 +71,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void A_task_that_never_listens_is_looked_at_less_and_less_and_runs_after_ten_seconds()
+    public void A_task_that_never_listens_is_probed_with_backoff_and_runs_after_ten_seconds()
     {
         var story = new TaskStory(Listener()) { Listens = false };
         story.Run();
@@ -80,7 +80,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void Of_a_container_that_is_known_from_a_list_only_nobody_knows_whether_it_listens()
+    public void A_container_known_only_from_a_list_is_inspected_before_it_is_probed()
     {
         var story = new TaskStory(Listener()) { Listens = false };
         story.Run();
@@ -102,7 +102,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void A_health_check_says_more_than_a_port_and_datagrams_are_not_waited_for()
+    public void Ports_are_not_probed_with_a_health_check_or_for_UDP()
     {
         var healthy = new TaskStory(Listener()) { OnStart = now => now with { Health = ContainerHealth.Healthy } };
         Assert.That(healthy.Run(), Does.EndWith("inspect running"));
@@ -111,7 +111,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void A_task_that_is_to_stop_may_end_the_connections_that_it_has()
+    public void Connections_are_drained_before_a_task_stops()
     {
         var idle = new TaskStory(Listener());
         idle.Run();
@@ -126,7 +126,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void Connections_that_do_not_end_keep_a_task_for_two_seconds_and_for_ten_if_they_wait_for_it()
+    public void Draining_times_out_after_two_seconds_or_ten_with_unserved_connections()
     {
         var story = new TaskStory(Listener()) { IsInUse = true };
         story.Run();
@@ -162,7 +162,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void An_unhealthy_task_that_others_send_to_says_so_two_seconds_before_it_is_stopped()
+    public void An_unhealthy_networked_task_is_reported_two_seconds_before_it_is_stopped()
     {
         var story = new TaskStory(Assignments.Networked());
         story.Run();
@@ -176,7 +176,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void A_task_that_recovers_while_its_daemon_is_away_is_well_again()
+    public void A_task_that_recovers_before_it_is_stopped_clears_its_error()
     {
         var story = new TaskStory(Assignments.Networked());
         story.Run();
@@ -203,7 +203,7 @@ internal sealed class TaskStepperTests
     [TestCase(1, true, "", TaskState.Failed, "task: non-zero exit (1): one of its processes was killed for lack of memory")]
     [TestCase(127, false, "no such file", TaskState.Failed, "task: non-zero exit (127): no such file")]
     [TestCase(null, false, "", TaskState.Failed, "task: non-zero exit (unknown)")]
-    public void An_ended_task_says_how(int? code, bool outOfMemory, string words, TaskState state, string error)
+    public void An_ended_task_reports_its_exit_code_and_cause(int? code, bool outOfMemory, string words, TaskState state, string error)
     {
         var story = new TaskStory();
         story.Run();
@@ -216,7 +216,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void An_ended_task_that_somebody_starts_again_is_stopped_each_time()
+    public void An_ended_task_that_is_restarted_externally_is_stopped_each_time()
     {
         var story = new TaskStory();
         story.Run();
@@ -250,7 +250,7 @@ internal sealed class TaskStepperTests
     [TestCase("prepare")]
     [TestCase("start")]
     [TestCase("inspect")]
-    public void A_runtime_that_does_not_answer_never_fails_a_task(string call)
+    public void An_unavailable_runtime_never_fails_a_task(string call)
     {
         var story = new TaskStory();
         for (var time = 0; time < 20; time++)
@@ -339,7 +339,7 @@ internal sealed class TaskStepperTests
     }
 
     [Test]
-    public void What_ended_while_the_daemon_was_away_is_reported_with_its_exit_code()
+    public void A_task_that_exited_while_the_daemon_was_down_reports_its_exit_code()
     {
         var story = new TaskStory(Assignments.Of() with { Known = new TaskStatus { State = TaskState.Preparing } });
 

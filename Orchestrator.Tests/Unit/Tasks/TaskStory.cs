@@ -4,12 +4,10 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.Tests.Unit.Tasks;
 
-/// <summary>
-/// One task's life against a runtime that is a variable: takes the steps, and writes down what happened.
-/// </summary>
+/// <summary>Runs one task's state machine against an in-memory container and records the steps.</summary>
 internal sealed class TaskStory
 {
-    /// <summary>More steps in a row than any life needs: a loop.</summary>
+    /// <summary>More consecutive steps than this indicate an infinite loop.</summary>
     private const int MaxSteps = 60;
 
     private readonly List<string> _trace = [];
@@ -21,22 +19,22 @@ internal sealed class TaskStory
 
     public DateTimeOffset Now { get; private set; } = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    /// <summary>What there really is.</summary>
+    /// <summary>The actual container, which may differ from the task's view of it.</summary>
     public ContainerObservation? Container { get; set; }
 
-    /// <summary>What a started container looks like.</summary>
+    /// <summary>Adjusts the container when it starts.</summary>
     public Func<ContainerObservation, ContainerObservation> OnStart { get; set; } = static container => container;
 
-    /// <summary>It takes connections at its ports.</summary>
+    /// <summary>The container accepts connections on its ports.</summary>
     public bool Listens { get; set; } = true;
 
     /// <summary>What a port scan finds.</summary>
     public ImmutableArray<uint> OpenPorts { get; set; } = [];
 
-    /// <summary>Others have connections to it.</summary>
+    /// <summary>The container has open connections.</summary>
     public bool IsInUse { get; set; }
 
-    /// <summary>They wait for the program.</summary>
+    /// <summary>Connections are waiting for the program to serve them.</summary>
     public bool IsUnserved { get; set; }
 
     /// <summary>Failures of the next calls, by the call's name.</summary>
@@ -56,7 +54,7 @@ internal sealed class TaskStory
         return trace;
     }
 
-    /// <summary>Steps until the task waits; the steps taken.</summary>
+    /// <summary>Runs steps until the task waits, and returns them.</summary>
     public string Run()
     {
         for (var steps = 0; steps < MaxSteps; steps++)
@@ -77,7 +75,7 @@ internal sealed class TaskStory
                     Apply(TaskProgress.Took(View, report));
                     break;
                 case Step.Call call:
-                    Make(call);
+                    Execute(call);
                     break;
             }
         }
@@ -90,7 +88,7 @@ internal sealed class TaskStory
         return Look();
     }
 
-    /// <summary>A hint: look again.</summary>
+    /// <summary>Simulates a runtime event, which makes the task inspect its container again.</summary>
     public string Look()
     {
         View = View with { Seen = ContainerFinding.Unknown };
@@ -126,7 +124,7 @@ internal sealed class TaskStory
         (Failures.TryGetValue(call, out var queue) ? queue : Failures[call] = new())
             .Enqueue(new RuntimeException(failure, message));
 
-    private void Make(Step.Call call)
+    private void Execute(Step.Call call)
     {
         var name = call.GetType().Name.ToLowerInvariant();
         _trace.Add(call is Step.Stop stop ? $"stop({stop.Grace.TotalSeconds:0})" : name);

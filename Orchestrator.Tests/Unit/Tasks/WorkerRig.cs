@@ -74,7 +74,7 @@ internal sealed class WorkerRig : IAsyncDisposable
 
     public int TaskCount => Records.Length;
 
-    /// <summary>As they go to disk.</summary>
+    /// <summary>The task records as they would be saved.</summary>
     public ImmutableArray<TaskRecord> Records => [.. _runners.Records()];
 
     public async Task<WorkerRig> StartAsync(params TaskRecord[] restored)

@@ -63,7 +63,7 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task A_task_whose_secrets_went_with_the_hosts_memory_does_not_start_without_them()
+    public async Task A_task_does_not_start_after_its_in_memory_secrets_are_lost()
     {
         var memory = Directory.CreateTempSubdirectory("swarmnet-test-").FullName;
         try
@@ -93,7 +93,7 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task The_echo_of_a_start_costs_one_look_at_most_and_later()
+    public async Task A_start_event_causes_at_most_one_delayed_inspection()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of()));
@@ -103,7 +103,7 @@ internal sealed class WorkerTests
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(100));
         Assert.That(rig.Runtime.CountOf("inspect"), Is.EqualTo(1));
 
-        int? inspects = null; // the hint of the exit may arrive late, and cause one more afterwards
+        int? inspects = null; // the exit event may arrive late and cause one more inspection
         rig.Reporting = _ => inspects ??= rig.Runtime.CountOf("inspect");
         await rig.AdvanceUntilAsync(1, TaskState.Failed, TimeSpan.FromMilliseconds(100));
         Assert.That(rig.StatusOf(1)!.Error, Is.EqualTo("task: non-zero exit (3)"));
@@ -111,7 +111,7 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task What_is_noticed_when_a_task_is_prepared_stays_with_it_and_what_opens_a_registry_does_not()
+    public async Task A_task_keeps_its_prepare_notice_but_not_its_registry_credentials()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.Notice = "local image";
@@ -246,7 +246,7 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task What_managers_do_not_know_after_a_reconnect_is_told_again_and_nothing_else()
+    public async Task After_a_reconnect_only_statuses_that_the_managers_lack_are_resent()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of(1), Assignments.Of(2)));
@@ -263,7 +263,7 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task A_long_pull_is_given_up_when_the_task_shall_stop()
+    public async Task A_long_pull_is_canceled_when_the_task_is_shut_down()
     {
         await using var rig = await new WorkerRig().StartAsync();
         var pulling = new TaskCompletionSource();
@@ -284,7 +284,7 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task A_lost_hint_is_made_up_for_by_the_sweep()
+    public async Task The_periodic_sweep_catches_a_lost_runtime_event()
     {
         await using var rig = await new WorkerRig().StartAsync();
         rig.Runtime.SendsEvents = false;
@@ -299,25 +299,25 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task An_engine_that_is_away_fails_no_task_and_its_return_is_used_at_once()
+    public async Task An_engine_outage_fails_no_task_and_recovery_retries_immediately()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        var isAway = true;
-        rig.Runtime.Before = (_, _) => Volatile.Read(ref isAway)
+        var isUnreachable = true;
+        rig.Runtime.Before = (_, _) => Volatile.Read(ref isUnreachable)
             ? throw new RuntimeException(RuntimeFailure.Unavailable, "the engine does not answer")
             : Task.CompletedTask;
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of()));
         await rig.Clock.UntilTimerAsync(TimeSpan.FromMilliseconds(250));
         Assert.That(rig.StatusOf(1)!.Error, Is.EqualTo("the engine does not answer"));
 
-        Volatile.Write(ref isAway, false);
+        Volatile.Write(ref isUnreachable, false);
         rig.Worker.Recover();
 
         await rig.UntilAsync(1, TaskState.Running);
     }
 
     [Test]
-    public async Task What_shares_of_another_waits_for_it_and_goes_on_as_soon_as_that_runs()
+    public async Task A_sharing_task_waits_for_its_source_task_and_starts_as_soon_as_that_runs()
     {
         await using var rig = await new WorkerRig().StartAsync();
         var pulled = new TaskCompletionSource();
@@ -336,23 +336,23 @@ internal sealed class WorkerTests
 
         pulled.SetResult();
 
-        await rig.UntilAsync(2, TaskState.Running); // the clock stands still
+        await rig.UntilAsync(2, TaskState.Running); // without advancing the clock
         Assert.That(rig.Runtime.Prepared[Assignments.Id(2)].Shared, Is.EqualTo(
             new[] { new SharedSource(Assignments.Id(1), new Dependency("s") { Network = true }) }));
     }
 
     [Test]
-    public async Task What_begins_to_run_while_a_sharer_looks_for_it_is_not_missed()
+    public async Task A_source_task_that_starts_during_the_sharing_check_is_not_missed()
     {
         await using var rig = await new WorkerRig().StartAsync();
-        var (looks, isThere) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var (checking, started) = (new TaskCompletionSource(), new TaskCompletionSource());
         rig.Runtime.Before = async (call, _) =>
         {
             if (call == $"prepare {Assignments.Id(1)}")
-                await looks.Task;
-            if (call != $"prepare {Assignments.Id(2)}" || !looks.TrySetResult())
+                await checking.Task;
+            if (call != $"prepare {Assignments.Id(2)}" || !checking.TrySetResult())
                 return;
-            await isThere.Task; // the answer is older than that
+            await started.Task; // so the NotYet result is stale when it arrives
             throw new RuntimeException(RuntimeFailure.NotYet, "waiting for s");
         };
         rig.Worker.Apply(Assignments.Complete(1, Assignments.Of(), Assignments.Of(2) with
@@ -362,17 +362,17 @@ internal sealed class WorkerTests
         }));
         await rig.UntilAsync(1, TaskState.Running);
 
-        isThere.SetResult();
+        started.SetResult();
 
-        await rig.UntilAsync(2, TaskState.Running); // the clock stands still
+        await rig.UntilAsync(2, TaskState.Running); // without advancing the clock
     }
 
     [Test]
-    public async Task A_call_that_hangs_is_an_engine_that_does_not_answer()
+    public async Task A_hanging_runtime_call_times_out_and_is_retried()
     {
         await using var rig = await new WorkerRig().StartAsync();
         var hanging = new TaskCompletionSource();
-        // Not even a cancellation ends it.
+        // The call ignores cancellation too.
         rig.Runtime.Before = (call, _) => call.StartsWith("start", StringComparison.Ordinal) && hanging.TrySetResult()
             ? new TaskCompletionSource().Task
             : Task.CompletedTask;
@@ -411,7 +411,7 @@ internal sealed class WorkerTests
     }
 
     [Test]
-    public async Task Leaving_stops_and_removes_everything_and_also_what_nobody_assigned()
+    public async Task Leaving_removes_all_containers_including_unassigned_ones()
     {
         await using var rig = new WorkerRig();
         rig.Runtime.Add(Container(9, ContainerState.Running));

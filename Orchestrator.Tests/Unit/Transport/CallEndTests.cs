@@ -10,7 +10,7 @@ public sealed class CallEndTests
     private readonly TaskCompletionSource _body = new();
 
     [Test]
-    public async Task A_call_lasts_as_long_as_it_wants()
+    public async Task An_active_call_has_no_timeout()
     {
         var waiting = new CallEnd(_time).AwaitAsync(_ => _call.Task, CancellationToken.None);
 
@@ -22,7 +22,7 @@ public sealed class CallEndTests
     }
 
     [Test]
-    public async Task A_call_that_does_not_end_after_its_body_is_left_behind()
+    public async Task A_call_that_hangs_after_its_body_ends_is_abandoned()
     {
         var end = new CallEnd(_time);
         var waiting = end.AwaitAsync(_ => _call.Task, CancellationToken.None);
@@ -30,29 +30,29 @@ public sealed class CallEndTests
         _body.SetException(new IOException("cut"));
 
         await Eventually.True("the end of the body", () => body.IsFaulted);
-        await LeftBehindAsync(waiting);
+        await AssertAbandonedAsync(waiting);
     }
 
     [Test]
-    public async Task A_call_that_does_not_end_when_it_is_cancelled_is_left_behind()
+    public async Task A_call_that_ignores_cancellation_is_abandoned()
     {
-        using var given = new CancellationTokenSource();
-        var told = new TaskCompletionSource();
+        using var cancellation = new CancellationTokenSource();
+        var canceled = new TaskCompletionSource();
         var waiting = new CallEnd(_time).AwaitAsync(
             ct =>
             {
-                ct.Register(told.SetResult);
+                ct.Register(canceled.SetResult);
                 return _call.Task;
             },
-            given.Token);
-        await given.CancelAsync();
+            cancellation.Token);
+        await cancellation.CancelAsync();
 
-        await LeftBehindAsync(waiting);
-        await told.Task.WaitAsync(Eventually.Patience);
+        await AssertAbandonedAsync(waiting);
+        await canceled.Task.WaitAsync(Eventually.Patience);
     }
 
     [Test]
-    public async Task A_call_that_ends_after_its_body_says_why()
+    public async Task A_call_that_fails_after_its_body_throws_its_own_exception()
     {
         var end = new CallEnd(_time);
         var waiting = end.AwaitAsync(_ => _call.Task, CancellationToken.None);
@@ -63,7 +63,7 @@ public sealed class CallEndTests
         Assert.That(async () => await waiting.WaitAsync(Eventually.Patience), Throws.TypeOf<TimeoutException>());
     }
 
-    private async Task LeftBehindAsync(Task waiting)
+    private async Task AssertAbandonedAsync(Task waiting)
     {
         await Eventually.True("an end", () =>
         {

@@ -3,7 +3,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Tests.Unit.Transport;
 
-/// <summary>Only a comparison of numbers: nobody connects to any of them.</summary>
+/// <summary>These tests only classify addresses. They open no connections.</summary>
 public sealed class LocalAddressesTests
 {
     private static readonly IPAddress[] Own = [IPAddress.Parse("10.0.0.1"), IPAddress.Parse("2001:db8::1")];
@@ -29,6 +29,6 @@ public sealed class LocalAddressesTests
     [TestCase("10.0.0.2", null)]
     [TestCase("192.0.2.1", null)]
     [TestCase("2001:db8::2", null)]
-    public void What_leads_to_the_host_or_its_link_is_told_apart(string address, string? kind) =>
+    public void Local_and_reserved_addresses_are_classified(string address, string? kind) =>
         Assert.That(LocalAddresses.KindOf(IPAddress.Parse(address), Own), Is.EqualTo(kind));
 }

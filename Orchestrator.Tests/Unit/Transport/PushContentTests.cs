@@ -5,12 +5,12 @@ namespace Orchestrator.Tests.Unit.Transport;
 public sealed class PushContentTests
 {
     [Test]
-    public async Task A_body_that_nobody_reads_any_more_ends_normally_and_leaves_the_answer_alone()
+    public async Task An_unread_body_ends_normally_without_canceling_the_response()
     {
         using var reading = new CancellationTokenSource();
         using var unread = new CancellationTokenSource();
-        using var given = new CancellationTokenSource();
-        var writing = WriteAsync(reading, unread, given);
+        using var call = new CancellationTokenSource();
+        var writing = WriteAsync(reading, unread, call);
         Assert.That(writing.IsCompleted, Is.False);
         await unread.CancelAsync();
         await writing.WaitAsync(TimeSpan.FromSeconds(20));
@@ -18,15 +18,15 @@ public sealed class PushContentTests
     }
 
     [Test]
-    public async Task A_call_that_is_given_up_ends_its_body_and_then_its_reading()
+    public async Task A_canceled_call_ends_its_body_and_then_the_response_read()
     {
         using var reading = new CancellationTokenSource();
         using var unread = new CancellationTokenSource();
-        using var given = new CancellationTokenSource();
+        using var call = new CancellationTokenSource();
         var ended = new TaskCompletionSource();
-        var writing = WriteAsync(reading, unread, given);
+        var writing = WriteAsync(reading, unread, call);
         reading.Token.Register(() => ended.SetResult());
-        await given.CancelAsync();
+        await call.CancelAsync();
         await writing.WaitAsync(TimeSpan.FromSeconds(20));
         await ended.Task.WaitAsync(TimeSpan.FromSeconds(20));
     }
@@ -42,7 +42,7 @@ public sealed class PushContentTests
     }
 
     [Test]
-    public async Task A_body_whose_writer_fails_ends_in_good_order()
+    public async Task A_body_whose_writer_fails_ends_cleanly()
     {
         using var content = new PushContent(async (stream, ct) =>
         {
@@ -53,7 +53,7 @@ public sealed class PushContentTests
     }
 
     private static Task WriteAsync(
-        CancellationTokenSource reading, CancellationTokenSource unread, CancellationTokenSource given) =>
+        CancellationTokenSource reading, CancellationTokenSource unread, CancellationTokenSource call) =>
         PushContent.EndFirstAsync(
-            ct => new TaskCompletionSource().Task.WaitAsync(ct), reading, unread.Token, given.Token);
+            ct => new TaskCompletionSource().Task.WaitAsync(ct), reading, unread.Token, call.Token);
 }

@@ -13,7 +13,7 @@ public sealed class TopTests
                    "Use":{"ReadAt":"2026-11-20T17:00:00Z","CPUNanoseconds":1000000000,"MemoryBytes":1048576,"Processes":1}}]}
         """;
 
-    /// <summary>Half a second of a processor later, after two; and a task whose node does not tell.</summary>
+    /// <summary>Two seconds later: 0.5 s more CPU time, and a task whose node reports no usage.</summary>
     private const string Now = """
         {"Nodes":[{"ID":"n1","Hostname":"host1","NanoCPUs":2000000000,"MemoryBytes":4294967296},
                   {"ID":"n2","Hostname":"host2","NanoCPUs":4000000000,"MemoryBytes":8589934592}],
@@ -33,7 +33,7 @@ public sealed class TopTests
         """;
 
     [Test]
-    public async Task Tasks_show_what_they_use_and_what_bounds_them() => Assert.That(await RunAsync("tasks"), Is.EqualTo("""
+    public async Task Tasks_show_their_usage_reservations_and_limits() => Assert.That(await RunAsync("tasks"), Is.EqualTo("""
         TASK      NODE      CPU %     RESERVED / LIMIT   MEMORY    RESERVED / LIMIT   NET I/O       BLOCK I/O   PIDS
         web.1     host1     25.00%    0.25 / 0.5         2MiB      -- / 64MiB         2KiB / 1KiB   --          3
         web.2     host2     --        0.25 / 0.5         --        -- / 64MiB         --            --          --
@@ -48,7 +48,7 @@ public sealed class TopTests
         """));
 
     [Test]
-    public async Task Nodes_are_limited_by_what_they_have() => Assert.That(await RunAsync("nodes"), Is.EqualTo("""
+    public async Task Nodes_show_their_capacity_as_the_limit() => Assert.That(await RunAsync("nodes"), Is.EqualTo("""
         NODE      TASKS     CPU %     RESERVED / LIMIT   MEMORY    RESERVED / LIMIT   NET I/O       BLOCK I/O   PIDS
         host1     1         25.00%    0.25 / 2           2MiB      -- / 4GiB          2KiB / 1KiB   --          3
         host2     1         --        0.25 / 4           --        -- / 8GiB          --            --          --

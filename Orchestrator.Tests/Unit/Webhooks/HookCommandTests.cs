@@ -6,7 +6,7 @@ namespace Orchestrator.Tests.Unit.Webhooks;
 public sealed class HookCommandTests
 {
     [Test]
-    public async Task A_hook_is_made_of_its_flags_and_its_secret_printed_alone()
+    public async Task Webhook_create_sends_its_flags_and_prints_only_the_secret()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /hooks/create", """{"ID":"h1","Secret":"whsec_abc"}""", 201);
         var outcome = await CliRun.RunAsync(
@@ -18,7 +18,7 @@ public sealed class HookCommandTests
     }
 
     [Test]
-    public async Task A_secret_of_ones_own_comes_from_a_file()
+    public async Task A_custom_signing_secret_is_read_from_a_file()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /hooks/create", """{"ID":"h1"}""", 201);
         var outcome = await CliRun.RunAsync(
@@ -43,7 +43,7 @@ public sealed class HookCommandTests
     }
 
     [Test]
-    public async Task An_older_daemon_is_not_left_to_ignore_the_payload()
+    public async Task The_payload_flag_is_rejected_for_an_older_daemon()
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("GET /swarmnet/v1/features", """{"Format":15}""");
         var outcome = await CliRun.RunAsync(daemon, "webhook", "create", "--url", "https://chat.test", "--payload", "slack", "--event", "*", "chat");
@@ -67,7 +67,7 @@ public sealed class HookCommandTests
 
     [TestCase("hook redeliver alarm 41-0", "?place=41-0")]
     [TestCase("hook redeliver --from 41-0 alarm", "?from=41-0")]
-    public async Task Events_are_asked_for_again_by_their_place(string line, string query)
+    public async Task Redeliver_selects_events_by_cursor(string line, string query)
     {
         await using var daemon = (await FakeDaemon.StartAsync()).On("POST /hooks/alarm/redeliver", "");
         Assert.That((await CliRun.RunAsync(daemon, line.Split(' '))).ExitCode, Is.Zero);
@@ -80,7 +80,7 @@ public sealed class HookCommandTests
     [TestCase("service hook", "specify exactly one service")]
     [TestCase("service hook --rm", "--rm requires a webhook id")]
     [TestCase("service hook --ls --rm web", "cannot be used together")]
-    public async Task Half_a_command_line_is_refused_before_anything_is_sent(string line, string why)
+    public async Task An_incomplete_webhook_command_is_rejected_before_anything_is_sent(string line, string why)
     {
         var outcome = await CliRun.RunAsync(["-H", "unix:///nonexistent.sock", .. line.Split(' ')]);
         Assert.That((outcome.ExitCode, outcome.Error.Contains(why, StringComparison.Ordinal)), Is.EqualTo((2, true)), outcome.Error);
@@ -89,13 +89,13 @@ public sealed class HookCommandTests
     [TestCase("""{"ID":"h1","ServiceName":"web","Path":"/hooks/abc","Address":"http://10.0.0.1:9324"}""",
         "http://10.0.0.1:9324/hooks/abc\n", "shown only once")]
     [TestCase("""{"ID":"h1","ServiceName":"web","Path":"/hooks/abc"}""", "/hooks/abc\n", "--hook-addr")]
-    public async Task The_address_of_a_services_hook_is_printed_alone(string answer, string printed, string said)
+    public async Task Only_the_URL_of_a_deploy_webhook_goes_to_stdout(string answer, string printed, string message)
     {
         await using var daemon = (await FakeDaemon.StartAsync())
             .On("GET /services/web", """{"ID":"s1","Spec":{"Name":"web"}}""").On("POST /service-hooks/create", answer, 201);
         var outcome = await CliRun.RunAsync(daemon, "service", "hook", "web");
         Assert.That(outcome.Out, Is.EqualTo(printed));
-        Assert.That(outcome.Error, Does.Contain(said));
+        Assert.That(outcome.Error, Does.Contain(message));
         Assert.That(daemon.Seen.Last().Query, Is.EqualTo("?service=s1"));
     }
 

@@ -16,7 +16,7 @@ public sealed class HookEndpointTests
     public async Task StopAsync() => await host.DisposeAsync();
 
     [Test]
-    public async Task A_hook_is_made_shown_without_its_secret_and_removed()
+    public async Task A_webhook_is_created_shown_without_its_secret_and_removed()
     {
         var made = await CreateAsync(""" "Name":"alarm","Url":"https://receiver.invalid/in","Events":["task.failed","service.*"] """);
         Assert.That(made.Status, Is.EqualTo(201), made.Body);
@@ -33,7 +33,7 @@ public sealed class HookEndpointTests
     }
 
     [Test]
-    public async Task A_secret_of_ones_own_is_not_sent_back()
+    public async Task A_custom_signing_secret_is_not_returned()
     {
         var made = await CreateAsync($""" "Name":"alarm","Url":"https://receiver.invalid/in","Events":["*"],"Secret":"{Secret}" """);
         Assert.That(made.Status, Is.EqualTo(201), made.Body);
@@ -72,7 +72,7 @@ public sealed class HookEndpointTests
     [TestCase(""" "Name":"a","Events":["*"],"Url":"https://receiver.invalid","Nats":{} """, "Nats: these settings require")]
     [TestCase(""" "Name":"a","Events":["*"],"Url":"https://receiver.invalid","Payload":"xml" """, "Payload: expected cloudevents or slack")]
     [TestCase(""" "Name":"a","Events":["*"],"Url":"plugin://absent" """, "Url: 'absent' is not an enabled plugin")]
-    public async Task What_could_not_work_is_refused_and_says_why(string members, string why)
+    public async Task An_invalid_webhook_is_rejected_with_a_reason(string members, string why)
     {
         var answer = await CreateAsync(members);
         Assert.That((answer.Status, answer.Message[..Math.Min(why.Length, answer.Message.Length)]), Is.EqualTo((400, why)));
@@ -83,7 +83,7 @@ public sealed class HookEndpointTests
     [TestCase("?place=1", 400, "place: '1' is not a valid event cursor")]
     [TestCase("?place=7777-0", 400, "event 7777-0 is no longer retained")]
     [TestCase("?from=7777-0", 400, "event 7777-0 is no longer retained")]
-    public async Task Only_events_that_are_kept_are_sent_again(string arguments, int status, string why)
+    public async Task Only_retained_events_can_be_redelivered(string arguments, int status, string why)
     {
         await CreateAsync(""" "Name":"alarm","Url":"https://receiver.invalid/in","Events":["*"] """);
         var answer = await host.PostAsync($"/hooks/alarm/redeliver{arguments}", "");
@@ -91,7 +91,7 @@ public sealed class HookEndpointTests
     }
 
     [Test]
-    public async Task While_a_manager_is_older_there_are_none()
+    public async Task Webhooks_are_unavailable_while_a_manager_is_older()
     {
         await using var older = await (await ApiHost.StartAsync()).AsManagerAsync(isOlder: true);
         var answer = await older.PostAsync("/hooks/create", """{"Name":"a","Url":"https://receiver.invalid","Events":["*"]}""");

@@ -8,7 +8,7 @@ using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Webhooks;
 
-/// <summary>A leader that tells what happens to somebody on a loopback port.</summary>
+/// <summary>A leader delivers event webhooks to a receiver on a loopback port.</summary>
 public sealed class HookLoopTests
 {
     private readonly FakeTimeProvider clock = new();
@@ -30,29 +30,29 @@ public sealed class HookLoopTests
     }
 
     [Test]
-    public async Task Events_come_as_CloudEvents_signed_and_without_those_that_nobody_wants()
+    public async Task Only_matching_events_are_delivered_as_signed_CloudEvents()
     {
         var secret = await CreateAsync(receiver.Url, """ "AllowLocal":true,"Filters":["service=web"] """);
         await using var leader = Lead();
         await host.CreateServiceAsync("db");
         var web = await host.CreateServiceAsync("web");
         await ReceivedAsync(1);
-        var told = receiver.Events.Single();
+        var got = receiver.Events.Single();
         var place = host.State.Events.FirstBehind(Core.Model.EventPlace.Behind(web.Meta.Version - 1))!.Place.ToString();
-        Assert.That(told.Text, Is.EqualTo("swarmnet.service.create web"));
-        Assert.That((told.Id, (string)told.Json["specversion"]!, (string)told.Json["source"]!),
+        Assert.That(got.Text, Is.EqualTo("swarmnet.service.create web"));
+        Assert.That((got.Id, (string)got.Json["specversion"]!, (string)got.Json["source"]!),
             Is.EqualTo((place, "1.0", "/swarmnet/cluster1")));
-        Assert.That((string)told.Json["data"]!["Actor"]!["ID"]!, Is.EqualTo(web.Key));
-        Assert.That((string)told.Json["data"]!["place"]!, Is.EqualTo(place));
-        Assert.That(told.Headers.ContentType.ToString(), Is.EqualTo("application/cloudevents+json"));
-        Assert.That(told.Headers["webhook-id"].ToString(), Is.EqualTo(place));
-        Assert.That(told.Headers["webhook-signature"].ToString(), Is.EqualTo(SigningSecret.Sign(
-            secret, place, DateTimeOffset.FromUnixTimeSeconds(long.Parse(told.Headers["webhook-timestamp"].ToString(), null)),
-            System.Text.Encoding.UTF8.GetBytes(told.Body))));
+        Assert.That((string)got.Json["data"]!["Actor"]!["ID"]!, Is.EqualTo(web.Key));
+        Assert.That((string)got.Json["data"]!["place"]!, Is.EqualTo(place));
+        Assert.That(got.Headers.ContentType.ToString(), Is.EqualTo("application/cloudevents+json"));
+        Assert.That(got.Headers["webhook-id"].ToString(), Is.EqualTo(place));
+        Assert.That(got.Headers["webhook-signature"].ToString(), Is.EqualTo(SigningSecret.Sign(
+            secret, place, DateTimeOffset.FromUnixTimeSeconds(long.Parse(got.Headers["webhook-timestamp"].ToString(), null)),
+            System.Text.Encoding.UTF8.GetBytes(got.Body))));
     }
 
     [Test]
-    public async Task The_next_leader_goes_on_where_the_last_one_stopped()
+    public async Task A_new_leader_resumes_delivery_from_the_stored_cursor()
     {
         await CreateAsync(receiver.Url, """ "AllowLocal":true """);
         await using (Lead())
@@ -69,7 +69,7 @@ public sealed class HookLoopTests
     }
 
     [Test]
-    public async Task What_did_not_get_through_is_shown_and_sent_again_and_what_did_when_somebody_asks()
+    public async Task Failed_deliveries_are_shown_and_retried_and_successful_ones_can_be_redelivered()
     {
         await CreateAsync(receiver.Url, """ "AllowLocal":true """);
         receiver.IsDown = true;
@@ -85,7 +85,7 @@ public sealed class HookLoopTests
         var delivered = await DeliveriesAsync("all delivered", "delivered");
         Assert.That((await host.PostAsync($"/hooks/alarm/redeliver?place={delivered["Place"]}", "")).Status, Is.EqualTo(200));
         await ReceivedAsync(3);
-        // Until that is written, whoever changes the hook has it sent once more.
+        // Until the progress is stored, any change to the webhook would deliver the event once more.
         await Eventually.True("the written place", () => host.State.Hooks.Values.Single().Progress.Again.IsEmpty);
         Assert.That((await host.PostAsync($"/hooks/alarm/redeliver?from={receiver.Events.First().Id}", "")).Status, Is.EqualTo(200));
         await ReceivedAsync(5);
@@ -93,7 +93,7 @@ public sealed class HookLoopTests
     }
 
     [Test]
-    public async Task A_name_that_leads_to_this_host_is_not_connected_to_unless_that_was_allowed()
+    public async Task A_hostname_that_resolves_to_loopback_requires_allow_local()
     {
         await CreateAsync(receiver.Url.Replace("127.0.0.1", "localhost", StringComparison.Ordinal), "");
         await using var leader = Lead();
@@ -117,7 +117,7 @@ public sealed class HookLoopTests
     }
 
     [Test]
-    public async Task Whoever_says_when_to_try_again_is_left_alone_until_then()
+    public async Task A_429_response_delays_the_retry_as_requested()
     {
         receiver.Answer = _ => 429;
         await CreateAsync(receiver.Url, """ "AllowLocal":true """);
@@ -128,7 +128,7 @@ public sealed class HookLoopTests
     }
 
     [Test]
-    public async Task A_connection_that_the_receiver_has_closed_costs_no_pause()
+    public async Task A_connection_closed_by_the_receiver_is_retried_immediately()
     {
         await CreateAsync(receiver.Url, """ "AllowLocal":true """);
         receiver.BreakOnce();
@@ -203,7 +203,7 @@ public sealed class HookLoopTests
 
     private Task ReceivedAsync(int count) => Eventually.True($"{count} events", () => receiver.Events.Count >= count);
 
-    /// <summary>The newest, when it has come to that.</summary>
+    /// <summary>Waits until the newest delivery has this state, and returns it.</summary>
     private async Task<System.Text.Json.Nodes.JsonNode> DeliveriesAsync(string missing, string state) => (await Eventually.Get(
         missing, async () => (await host.GetAsync("/hooks/alarm/deliveries")).Json.AsArray(),
         all => all.Count > 0 && (string?)all[0]!["State"] == state))[0]!;

@@ -3,12 +3,12 @@ using Orchestrator.Manager.Leader.Webhooks;
 
 namespace Orchestrator.Tests.Unit.Webhooks;
 
-/// <summary>What is sent when, and what follows from the answers.</summary>
+/// <summary>The order and timing of webhook deliveries and retries, depending on the responses.</summary>
 public sealed class HookPlanTests
 {
     private static readonly DateTimeOffset Start = new(2026, 11, 20, 17, 0, 0, TimeSpan.Zero);
-    private static readonly HookAnswer Taken = new(200, "");
-    private static readonly HookAnswer Away = new(0, "connection refused");
+    private static readonly HookAnswer Accepted = new(200, "");
+    private static readonly HookAnswer Unreachable = new(0, "connection refused");
     private static readonly HookAnswer Refused = new(500, "it refuses");
 
     private readonly List<string> sent = [];
@@ -18,7 +18,7 @@ public sealed class HookPlanTests
     private DateTimeOffset? wakeAt;
     private DateTimeOffset now;
 
-    /// <summary>How the address answers, by the event's place.</summary>
+    /// <summary>The receiver's response for each event cursor.</summary>
     private Func<string, HookAnswer> answer = null!;
 
     [SetUp]
@@ -26,13 +26,13 @@ public sealed class HookPlanTests
     {
         sent.Clear();
         (log, progress, probing, now) = (EventLog.Empty, new HookProgress(), default, Start);
-        answer = _ => Taken;
+        answer = _ => Accepted;
     }
 
     [Test]
-    public void Events_go_out_in_their_order_and_only_those_that_fit()
+    public void Matching_events_are_delivered_in_order()
     {
-        Happen("a", "b", "other", "a");
+        AddEvents("a", "b", "other", "a");
         Assert.That(Run(), Is.EqualTo("1-0 2-0 4-0"));
         Assert.That(progress.Done.ToString(), Is.EqualTo("4-0"));
         Assert.That(progress.Past.Select(one => $"{one.Place} {one.Outcome} {one.Tries}"),
@@ -41,10 +41,10 @@ public sealed class HookPlanTests
     }
 
     [Test]
-    public void While_nothing_gets_through_the_first_event_is_tried_with_growing_pauses_and_then_all_follow_in_order()
+    public void During_an_outage_the_first_event_is_retried_with_backoff_and_the_rest_follow_in_order()
     {
-        Happen("a", "b", "a", "c");
-        answer = _ => Away;
+        AddEvents("a", "b", "a", "c");
+        answer = _ => Unreachable;
         Run();
         var pauses = new List<double>();
         for (var i = 0; i < 12; i++)
@@ -55,7 +55,7 @@ public sealed class HookPlanTests
         }
         Assert.That(pauses, Is.EqualTo(new[] { 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600 }));
         Assert.That(progress.Aside, Is.Empty, "the address is away, not one event bad");
-        answer = _ => Taken;
+        answer = _ => Accepted;
         now = progress.Stuck!.NextTry!.Value;
         Assert.That(Run(), Is.EqualTo("1-0 2-0 3-0 4-0"));
         Assert.That(progress.Past[0].Tries, Is.EqualTo(14));
@@ -64,14 +64,14 @@ public sealed class HookPlanTests
     [Test]
     public void No_event_overtakes_another_after_a_known_outage([Range(1, 12)] int failures)
     {
-        Happen("a", "b", "c");
+        AddEvents("a", "b", "c");
         var accepted = new List<string>();
         answer = place =>
         {
             if (failures-- > 0)
                 return HookAnswer.Outage("connection refused");
             accepted.Add(place);
-            return Taken;
+            return Accepted;
         };
         for (Run(); wakeAt is { } next; Run())
         {
@@ -84,7 +84,7 @@ public sealed class HookPlanTests
     [Test]
     public void A_throttled_receiver_gets_no_request_before_its_time()
     {
-        Happen("a", "b", "c");
+        AddEvents("a", "b", "c");
         answer = _ => new HookAnswer(429, "slow down") { IsOutage = true, Pause = TimeSpan.FromMinutes(30) };
         var requests = new List<double>();
         for (; requests.Count < 6; now = wakeAt!.Value)
@@ -95,11 +95,11 @@ public sealed class HookPlanTests
     [Test]
     public void The_backlog_keeps_its_order_whenever_an_outage_ends([Range(1, 40)] int attempts)
     {
-        Happen("a", "b", "a", "c");
-        answer = _ => Away;
+        AddEvents("a", "b", "a", "c");
+        answer = _ => Unreachable;
         for (Run(); attempts > 1; attempts--, Run())
             now = wakeAt!.Value;
-        answer = _ => Taken;
+        answer = _ => Accepted;
         now = wakeAt!.Value;
         Assert.That(Run(), Is.EqualTo("1-0 2-0 3-0 4-0"));
     }
@@ -107,20 +107,20 @@ public sealed class HookPlanTests
     [Test]
     public void A_new_event_does_not_overtake_the_backlog_of_an_outage()
     {
-        Happen("a");
-        answer = _ => Away;
+        AddEvents("a");
+        answer = _ => Unreachable;
         Run();
         RunLater();
         RunLater();
-        answer = _ => Taken;
-        Happen("b");
+        answer = _ => Accepted;
+        AddEvents("b");
         Assert.That(Run(), Is.EqualTo("1-0 2-0"));
     }
 
     [Test]
     public void Nothing_is_sent_before_the_time_in_Retry_After()
     {
-        Happen("a", "b");
+        AddEvents("a", "b");
         var requests = new List<double>();
         answer = _ =>
         {
@@ -135,44 +135,44 @@ public sealed class HookPlanTests
     }
 
     [Test]
-    public void An_event_that_is_refused_alone_holds_up_its_own_object_only()
+    public void A_single_rejected_event_blocks_only_its_own_object()
     {
-        Happen("bad", "a", "bad", "b");
-        answer = place => place == "1-0" ? Refused : Taken;
+        AddEvents("bad", "a", "bad", "b");
+        answer = place => place == "1-0" ? Refused : Accepted;
         Assert.That(Run(), Is.EqualTo("1-0"));
         Assert.That(RunLater(), Is.EqualTo("1-0"));
         Assert.That(RunLater(), Is.EqualTo("1-0 2-0 4-0"), "after three tries the others are tried");
         Assert.That(progress.Aside.Single(), Has.Property("Subject").EqualTo("bad").And.Property("Tries").EqualTo(3));
 
-        Happen("bad", "a");
+        AddEvents("bad", "a");
         Assert.That(Run(), Is.EqualTo("6-0"), "what is of the same object waits");
-        answer = _ => Taken;
+        answer = _ => Accepted;
         now = progress.Aside.Single().NextTry!.Value;
         Assert.That(Run(), Is.EqualTo("1-0 3-0 5-0"), "in its order");
         Assert.That(progress.Aside, Is.Empty);
-        Happen("bad");
+        AddEvents("bad");
         Assert.That(Run(), Is.EqualTo("7-0"));
     }
 
     [Test]
-    public void An_event_that_comes_while_another_is_stuck_shows_whether_others_are_taken()
+    public void A_new_event_probes_the_receiver_while_another_is_stuck()
     {
-        Happen("bad");
-        answer = place => place == "1-0" ? Refused : Taken;
+        AddEvents("bad");
+        answer = place => place == "1-0" ? Refused : Accepted;
         Run();
         RunLater();
         RunLater();
         Assert.That(progress.Stuck!.Tries, Is.EqualTo(3));
-        Happen("a");
+        AddEvents("a");
         Assert.That(Run(), Is.EqualTo("1-0 2-0"), "at once, not at the next try of the other");
         Assert.That(progress.Aside, Has.Length.EqualTo(1));
     }
 
     [Test]
-    public void Whoever_refuses_a_kind_of_events_gets_the_others()
+    public void A_receiver_that_rejects_some_events_gets_the_others()
     {
-        Happen("bad", "worse", "a", "worse", "b");
-        answer = place => place is "1-0" or "2-0" ? Refused : Taken;
+        AddEvents("bad", "worse", "a", "worse", "b");
+        answer = place => place is "1-0" or "2-0" ? Refused : Accepted;
         Run();
         RunLater();
         Assert.That(RunLater(), Is.EqualTo("1-0"), "the second one was refused too");
@@ -181,23 +181,23 @@ public sealed class HookPlanTests
     }
 
     [Test]
-    public void Once_some_wait_aside_the_next_refused_one_holds_up_nobody()
+    public void Once_events_are_set_aside_another_rejection_blocks_no_other_event()
     {
-        Happen("bad", "a");
-        answer = place => place is "1-0" or "3-0" ? Refused : Taken;
+        AddEvents("bad", "a");
+        answer = place => place is "1-0" or "3-0" ? Refused : Accepted;
         Run();
         RunLater();
         RunLater();
-        Happen("worse", "b");
+        AddEvents("worse", "b");
         Assert.That(Run(), Is.EqualTo("3-0 4-0"));
     }
 
     [Test]
-    public void Many_that_are_refused_in_a_row_hold_up_the_others_for_seconds()
+    public void Many_consecutive_rejections_delay_other_events_only_by_seconds()
     {
         string[] bad = [.. Enumerable.Range(0, 200).Select(number => $"bad{number}")];
-        Happen([.. bad, "good", .. bad.Select(name => $"{name}too")]);
-        answer = place => place == "201-0" ? Taken : Refused;
+        AddEvents([.. bad, "good", .. bad.Select(name => $"{name}too")]);
+        answer = place => place == "201-0" ? Accepted : Refused;
         for (Run(); progress.Done.Index < 201; Run())
             now = wakeAt!.Value;
         Assert.That(now - Start, Is.EqualTo(TimeSpan.FromSeconds(4)));
@@ -207,23 +207,23 @@ public sealed class HookPlanTests
     [Test]
     public void An_event_that_comes_long_after_many_were_refused_waits_for_minutes_only()
     {
-        Happen([.. Enumerable.Range(0, 20).Select(number => $"bad{number}")]);
+        AddEvents([.. Enumerable.Range(0, 20).Select(number => $"bad{number}")]);
         answer = _ => Refused;
         for (Run(); now - Start < TimeSpan.FromHours(2); Run())
             now = wakeAt!.Value;
         var came = now;
-        Happen("good");
-        answer = place => place == "21-0" ? Taken : Refused;
+        AddEvents("good");
+        answer = place => place == "21-0" ? Accepted : Refused;
         for (Run(); progress.Done.Index < 21; Run())
             now = wakeAt!.Value;
         Assert.That(now - came, Is.LessThanOrEqualTo(TimeSpan.FromMinutes(2)));
     }
 
     [Test]
-    public void Where_too_many_wait_they_are_given_up_sooner_so_that_the_others_go_on()
+    public void Rejected_events_are_given_up_sooner_when_too_many_are_pending()
     {
-        Happen([.. Enumerable.Range(0, 1020).Select(number => $"bad{number}"), "good"]);
-        answer = place => place == "1021-0" ? Taken : Refused;
+        AddEvents([.. Enumerable.Range(0, 1020).Select(number => $"bad{number}"), "good"]);
+        answer = place => place == "1021-0" ? Accepted : Refused;
         for (Run(); progress.Done.Index < 1021; Run())
             now = wakeAt!.Value;
         Assert.That(now - Start, Is.InRange(TimeSpan.FromMinutes(15), TimeSpan.FromMinutes(45)));
@@ -231,9 +231,9 @@ public sealed class HookPlanTests
     }
 
     [Test]
-    public void An_address_that_wants_to_be_left_alone_is_for_an_hour_at_most()
+    public void Retry_After_is_capped_at_one_hour()
     {
-        Happen("a");
+        AddEvents("a");
         answer = _ => Refused with { Pause = TimeSpan.FromSeconds(90) };
         Run();
         Assert.That(progress.Stuck!.NextTry - now, Is.EqualTo(TimeSpan.FromSeconds(90)));
@@ -245,8 +245,8 @@ public sealed class HookPlanTests
     [Test]
     public void After_a_day_an_event_is_given_up_and_the_next_one_has_its_turn()
     {
-        Happen("a", "a");
-        answer = place => place == "1-0" ? Refused : Taken;
+        AddEvents("a", "a");
+        answer = place => place == "1-0" ? Refused : Accepted;
         for (Run(); progress.Stuck is { } stuck; Run())
             now = stuck.NextTry!.Value;
         Assert.That(now - Start, Is.InRange(TimeSpan.FromHours(24), TimeSpan.FromHours(24.2)));
@@ -255,28 +255,28 @@ public sealed class HookPlanTests
     }
 
     [Test]
-    public void What_is_not_kept_any_more_is_told_by_one_event()
+    public void Expired_events_are_replaced_by_one_history_event()
     {
-        Happen("a", "a");
-        answer = _ => Away;
+        AddEvents("a", "a");
+        answer = _ => Unreachable;
         Run();
         now += TimeSpan.FromHours(30);
-        Happen("b", "c");
+        AddEvents("b", "c");
         Run();
         Assert.That(progress.Stuck!.Event, Is.EqualTo("daemon.history"));
-        answer = _ => Taken;
+        answer = _ => Accepted;
         Assert.That(RunLater(), Is.EqualTo("2-0 3-0 4-0"), "2-0 stands for all until there");
         Assert.That(progress.Past.Select(one => one.Event),
             Is.EqualTo(new[] { "daemon.history", "task.failed", "task.failed" }));
     }
 
     [Test]
-    public void An_event_is_sent_once_more_when_asked_for_and_only_once()
+    public void A_redelivery_is_attempted_only_once()
     {
-        Happen("a", "b");
+        AddEvents("a", "b");
         Run();
         progress = progress with { Again = [new EventPlace { Index = 1 }, new EventPlace { Index = 77 }] };
-        answer = _ => Away;
+        answer = _ => Unreachable;
         Assert.That(Run(), Is.EqualTo("1-0"));
         Assert.That(progress.Past[^1], Has.Property("Outcome").EqualTo(HookOutcome.GivenUp));
         Assert.That(progress.Again, Is.Empty);
@@ -285,34 +285,34 @@ public sealed class HookPlanTests
     [Test]
     public void The_last_failures_are_kept_beside_many_successes()
     {
-        Happen("a");
+        AddEvents("a");
         Run();
         progress = progress with { Again = [new EventPlace { Index = 1 }] };
         answer = _ => Refused;
         Run();
-        answer = _ => Taken;
-        Happen([.. Enumerable.Repeat("b", 50)]);
+        answer = _ => Accepted;
+        AddEvents([.. Enumerable.Repeat("b", 50)]);
         Run();
         Assert.That(progress.Past, Has.Length.EqualTo(21));
         Assert.That(progress.Past[0].Outcome, Is.EqualTo(HookOutcome.GivenUp));
     }
 
     [Test]
-    public void What_was_passed_over_is_written_before_the_log_forgets_it()
+    public void The_cursor_is_stored_before_skipped_events_expire()
     {
-        Happen("other");
-        var plan = new HookPlan(log, Fits);
+        AddEvents("other");
+        var plan = new HookPlan(log, Matches);
         Assert.That(plan.IsFarBehind(new HookProgress()), Is.False);
         now += TimeSpan.FromHours(2);
-        Happen("other");
-        Assert.That(new HookPlan(log, Fits).IsFarBehind(new HookProgress()), Is.True);
-        Assert.That(new HookPlan(log, Fits).IsFarBehind(new HookProgress { Done = new EventPlace { Index = 2 } }), Is.False);
+        AddEvents("other");
+        Assert.That(new HookPlan(log, Matches).IsFarBehind(new HookProgress()), Is.True);
+        Assert.That(new HookPlan(log, Matches).IsFarBehind(new HookProgress { Done = new EventPlace { Index = 2 } }), Is.False);
     }
 
-    private static bool Fits(ClusterEvent one) => one.Subject != "other";
+    private static bool Matches(ClusterEvent one) => one.Subject != "other";
 
-    /// <summary>An event of each of these objects: <c>good</c> runs, all others failed.</summary>
-    private void Happen(params string[] subjects)
+    /// <summary>Adds an event for each subject: "running" for <c>good</c>, "failed" for all others.</summary>
+    private void AddEvents(params string[] subjects)
     {
         foreach (var subject in subjects)
             log = log.With([new ClusterEvent
@@ -328,13 +328,13 @@ public sealed class HookPlanTests
         return Run();
     }
 
-    /// <summary>All that is to be sent at this moment.</summary>
-    /// <returns>the places, in the order in which they were tried</returns>
+    /// <summary>Sends everything that is due now.</summary>
+    /// <returns>The cursors in the order in which they were attempted.</returns>
     private string Run()
     {
         sent.Clear();
         probing = probing with { FollowsRejection = false };
-        var plan = new HookPlan(log, Fits);
+        var plan = new HookPlan(log, Matches);
         while (true)
         {
             var step = plan.Next(progress, probing, now);
@@ -342,11 +342,11 @@ public sealed class HookPlanTests
             if (step.Send is not { } send)
                 return string.Join(' ', sent);
             var place = send.Event.Place.ToString();
-            var given = answer(place);
-            if (send.Reason != HookReason.Probe || given.IsTaken)
+            var response = answer(place);
+            if (send.Reason != HookReason.Probe || response.IsTaken)
                 sent.Add(place);
-            probing = probing.After(send, given, now);
-            progress = plan.After(progress, send, given, now, chance: 0);
+            probing = probing.After(send, response, now);
+            progress = plan.After(progress, send, response, now, chance: 0);
         }
     }
 }

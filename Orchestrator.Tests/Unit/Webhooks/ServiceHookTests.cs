@@ -14,14 +14,14 @@ using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Webhooks;
 
-/// <summary>A registry or a pipeline that gives a service new images through a secret address.</summary>
+/// <summary>Deploy webhooks: a registry or a pipeline updates a service's image through a secret URL.</summary>
 [NonParallelizable]
 public sealed class ServiceHookTests
 {
     private readonly KeptLog log = new();
     private ApiHost host = null!;
     private RegistryServer registry = null!;
-    private WebApplication door = null!;
+    private WebApplication listener = null!;
     private HttpClient caller = null!;
 
     [SetUp]
@@ -32,17 +32,17 @@ public sealed class ServiceHookTests
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().ConfigureKestrel(options => options.Listen(IPAddress.Loopback, 0));
         builder.Services.AddRoutingCore().AddAccessControl(new WebhookAuthenticator(host.Context));
-        door = builder.Build();
-        ApiApplication.MapHooks(door, host.Context, log);
-        await door.StartAsync();
-        caller = new HttpClient { BaseAddress = new Uri(door.Urls.Single()) };
+        listener = builder.Build();
+        ApiApplication.MapHooks(listener, host.Context, log);
+        await listener.StartAsync();
+        caller = new HttpClient { BaseAddress = new Uri(listener.Urls.Single()) };
     }
 
     [TearDown]
     public async Task StopAsync()
     {
         caller.Dispose();
-        await door.DisposeAsync();
+        await listener.DisposeAsync();
         await registry.DisposeAsync();
         await host.DisposeAsync();
     }
@@ -107,7 +107,7 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task Without_a_tag_the_present_one_is_asked_for_anew()
+    public async Task Without_a_tag_the_current_tag_is_resolved_again()
     {
         await ServiceAsync();
         var (_, path) = await CreateAsync();
@@ -121,24 +121,24 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task A_call_that_was_overtaken_while_the_registry_answered_asks_again()
+    public async Task A_call_resolves_the_tag_again_after_a_concurrent_update()
     {
         var service = await ServiceAsync();
         var (_, path) = await CreateAsync();
-        var (asked, go) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var (requested, go) = (new TaskCompletionSource(), new TaskCompletionSource());
         using var reader = new HttpClient();
         using var old = await reader.GetAsync($"http://{registry.Host}/v2/app/manifests/1");
         var manifest = await old.Content.ReadAsByteArrayAsync();
         registry.Instead = async http =>
         {
             registry.Instead = null;
-            asked.SetResult();
+            requested.SetResult();
             await go.Task;
             http.Response.ContentType = old.Content.Headers.ContentType!.ToString();
             await http.Response.Body.WriteAsync(manifest);
         };
         var first = CallAsync(path);
-        await asked.Task;
+        await requested.Task;
         var digest = registry.Push("app", "1", [("x", [7])], "linux/amd64");
         Assert.That((bool)(await CallAsync(path)).Json["Changed"]!, Is.True);
         go.SetResult();
@@ -163,7 +163,7 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task What_the_registry_does_not_have_changes_nothing()
+    public async Task A_tag_missing_from_the_registry_changes_nothing()
     {
         var service = await ServiceAsync();
         var (_, path) = await CreateAsync();
@@ -174,7 +174,7 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task Whoever_has_no_secret_finds_nothing()
+    public async Task A_request_without_the_webhook_secret_gets_404()
     {
         await ServiceAsync();
         var (id, path) = await CreateAsync();
@@ -188,7 +188,7 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task A_removed_hook_leads_nowhere_and_a_removed_service_takes_its_hooks_along()
+    public async Task A_removed_webhook_gets_404_and_removing_a_service_removes_its_webhooks()
     {
         var service = await ServiceAsync();
         var (id, path) = await CreateAsync();
@@ -205,7 +205,7 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task Who_calls_too_often_or_sends_too_much_is_told_so()
+    public async Task Too_frequent_or_oversized_webhook_calls_are_rejected()
     {
         await ServiceAsync();
         host.Context.Manager = host.Context.Manager! with { Time = new FakeTimeProvider() };
@@ -220,7 +220,7 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task The_secret_is_not_kept()
+    public async Task The_deploy_webhook_secret_is_not_stored()
     {
         await ServiceAsync();
         var (_, path) = await CreateAsync();
@@ -231,7 +231,7 @@ public sealed class ServiceHookTests
     }
 
     [Test]
-    public async Task A_program_of_the_hosts_has_no_tags()
+    public async Task A_deploy_webhook_is_rejected_with_the_process_runtime()
     {
         await ServiceAsync();
         var (_, path) = await CreateAsync();
@@ -262,9 +262,9 @@ public sealed class ServiceHookTests
 
     private async Task<(string Id, string Path)> CreateAsync()
     {
-        var made = await host.PostAsync("/service-hooks/create?service=web", "");
-        Assert.That(made.Status, Is.EqualTo(201), made.Body);
-        return ((string)made.Json["ID"]!, (string)made.Json["Path"]!);
+        var created = await host.PostAsync("/service-hooks/create?service=web", "");
+        Assert.That(created.Status, Is.EqualTo(201), created.Body);
+        return ((string)created.Json["ID"]!, (string)created.Json["Path"]!);
     }
 
     private async Task<Answer> CallAsync(string path, string body = "")

@@ -4,9 +4,7 @@ using Orchestrator.Tests.Support.Runtime.Docker;
 
 namespace Orchestrator.Tests.Integration.Runtime.Docker;
 
-/// <summary>
-/// A fixture with one real engine, and for each test a runtime on it that starts and ends without containers.
-/// </summary>
+/// <summary>A fixture with one real engine. Each test gets a runtime that starts and ends without containers.</summary>
 [Category("Lab"), Category("Component")]
 [NonParallelizable]
 public abstract class DockerLab
@@ -52,7 +50,7 @@ public abstract class DockerLab
         return id;
     }
 
-    /// <summary>Looks again at each event until it is as expected.</summary>
+    /// <summary>Inspects the container after each event until it matches.</summary>
     protected async Task<ContainerObservation> WaitForAsync(string id, Func<ContainerObservation, bool> expected)
     {
         using var limit = new CancellationTokenSource(Patience);
@@ -70,7 +68,7 @@ public abstract class DockerLab
         return changes.Current;
     }
 
-    /// <summary>Waits until this container (or, for null, all of them) is named.</summary>
+    /// <summary>Waits for an event for this container or, if the ID is null, for all containers.</summary>
     protected static async Task WaitForEventAsync(IAsyncEnumerator<RuntimeEvent> changes, string? id)
     {
         while ((await NextAsync(changes)).ContainerId != id)

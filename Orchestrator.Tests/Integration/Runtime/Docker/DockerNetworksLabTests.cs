@@ -36,7 +36,7 @@ public sealed class DockerNetworksLabTests : DockerLab
     }
 
     [Test]
-    public async Task A_start_without_the_driver_is_tried_again_and_a_removed_network_comes_back()
+    public async Task A_start_without_the_driver_is_retryable_and_a_removed_network_is_recreated()
     {
         string id;
         await using (await StandInDriver.StartAsync(Lab.EnginePid(1)))

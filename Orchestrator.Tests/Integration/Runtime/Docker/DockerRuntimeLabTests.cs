@@ -11,7 +11,7 @@ namespace Orchestrator.Tests.Integration.Runtime.Docker;
 public sealed class DockerRuntimeLabTests : DockerLab
 {
     [Test]
-    public async Task A_task_lives_its_whole_life_and_every_call_can_be_repeated()
+    public async Task Every_lifecycle_call_of_a_container_is_idempotent()
     {
         var task = Next("trap 'exit 3' TERM; while :; do sleep 0.1; done");
         var id = await Engine.PrepareAsync(task, default);
@@ -63,7 +63,7 @@ public sealed class DockerRuntimeLabTests : DockerLab
     }
 
     [Test]
-    public async Task One_that_ignores_the_signal_is_killed_after_the_grace()
+    public async Task A_container_that_ignores_the_signal_is_killed_after_the_grace_period()
     {
         var id = await StartAsync(Next("trap '' TERM; while :; do sleep 0.1; done"));
         await Engine.StopAsync(id, TimeSpan.FromSeconds(1), default);
@@ -71,7 +71,7 @@ public sealed class DockerRuntimeLabTests : DockerLab
     }
 
     [Test]
-    public async Task The_list_holds_every_container_of_the_cluster_and_nobody_elses()
+    public async Task The_list_contains_exactly_the_containers_of_this_cluster()
     {
         var other = new ClusterId("cluster2");
         await using var others = new DockerRuntime(Client(), other, TimeProvider.System, NullLogger.Instance);
@@ -167,7 +167,7 @@ public sealed class DockerRuntimeLabTests : DockerLab
     }
 
     [Test]
-    public async Task What_can_never_work_is_rejected_with_the_reason()
+    public async Task A_missing_bind_source_image_or_program_is_rejected_with_the_reason()
     {
         var bind = new Mount { Type = MountType.Bind, Source = "/does/not/exist", Target = "/x" };
         var missing = await Failing.Of(() => Engine.PrepareAsync(
@@ -193,7 +193,7 @@ public sealed class DockerRuntimeLabTests : DockerLab
     [Test]
     public async Task An_absent_image_is_pulled_with_the_credentials_once_for_all_tasks()
     {
-        await using var registry = await RegistryServer.StartAsync(Lab, RegistryDoor.Basic);
+        await using var registry = await RegistryServer.StartAsync(Lab, RegistryAuthMode.Basic);
         registry.Push("team/app", "1", "linux/amd64");
         int Pulls() => registry.Asked.Count(asked => asked.Contains("/manifests/") && asked.EndsWith("Basic"));
         var spec = new ContainerSpec { Image = $"{registry.Host}/team/app:1" };
@@ -269,7 +269,7 @@ public sealed class DockerRuntimeLabTests : DockerLab
     }
 
     [Test]
-    public async Task A_command_in_a_container_says_how_it_ended_and_does_not_stay_when_it_hangs()
+    public async Task An_exec_reports_its_exit_code_and_is_killed_on_timeout()
     {
         var id = await StartAsync(Next("export WHO=task; sleep 1000"));
         var limit = TimeSpan.FromSeconds(20);
@@ -297,7 +297,7 @@ public sealed class DockerRuntimeLabTests : DockerLab
         Assert.That(node.EngineVersion, Is.Not.Empty);
     }
 
-    /// <summary>Only events make it look: without one for the change of health it would wait in vain.</summary>
+    /// <summary>Inspects only after events, so a health change without an event makes the wait time out.</summary>
     private async Task HealthByEventsAsync(IAsyncEnumerator<RuntimeEvent> changes, string id, ContainerHealth health)
     {
         var seen = ContainerHealth.None;

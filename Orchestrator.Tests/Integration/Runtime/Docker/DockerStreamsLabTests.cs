@@ -83,13 +83,13 @@ public sealed class DockerStreamsLabTests : DockerLab
         await AbandonAsync(container, 20);
         var (ours, engines) = (OpenFiles("self"), OpenFiles(EnginePid));
         await AbandonAsync(container, AbandonedStreams);
-        // What the kernel and the engine close a moment later may still count: a leak would be a thousand.
+        // Allow for descriptors that the kernel and the engine close a moment later. A leak would add a thousand.
         Assert.That(OpenFiles("self"), Is.LessThan(ours + 20), "open files here");
         Assert.That(OpenFiles(EnginePid), Is.LessThan(engines + 100), "open files of the engine");
     }
 
     [Test]
-    public async Task Events_go_on_after_the_engine_was_killed_and_started_again()
+    public async Task Events_resume_after_the_engine_is_killed_and_restarted()
     {
         var id = await StartAsync(Next("sleep 1000"));
         await using var changes = Engine.WatchAsync(default).GetAsyncEnumerator();
@@ -110,7 +110,7 @@ public sealed class DockerStreamsLabTests : DockerLab
     }
 
     [Test]
-    public async Task An_engine_that_hangs_is_unavailable_in_time_and_usable_again_when_it_goes_on()
+    public async Task A_hung_engine_times_out_and_is_usable_again_once_it_resumes()
     {
         var id = await StartAsync(Next("sleep 1000"));
         await Lab.HangEngine(1);

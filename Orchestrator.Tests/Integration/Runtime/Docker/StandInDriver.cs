@@ -9,8 +9,8 @@ using Orchestrator.Tests.Support.Runtime.Docker;
 namespace Orchestrator.Tests.Integration.Runtime.Docker;
 
 /// <summary>
-/// Stands for the network driver <c>swarmnet</c> of one lab host: gives containers an interface with the address that
-/// they were told, and carries nothing.
+/// A stub of the <c>swarmnet</c> network driver on one lab host. It gives each container an interface with the
+/// assigned address, but carries no traffic.
 /// </summary>
 internal sealed class StandInDriver : IAsyncDisposable
 {

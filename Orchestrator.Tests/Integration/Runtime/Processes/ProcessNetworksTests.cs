@@ -9,8 +9,8 @@ using Orchestrator.Tests.Support.Runtime.Processes;
 namespace Orchestrator.Tests.Integration.Runtime.Processes;
 
 /// <summary>
-/// Processes with networks of their own. What joins them here is <c>ip</c>, with a pair of interfaces of which the other
-/// end is in the task's network too: nothing is left elsewhere.
+/// Processes with their own network namespaces. The test attaches them with <c>ip</c>, using a veth pair with both
+/// ends in the task's namespace, so nothing is left on the host.
 /// </summary>
 [Parallelizable(ParallelScope.None)]
 [Category("Lab"), Category("Component")]
@@ -51,9 +51,9 @@ public sealed class ProcessNetworksTests
         };
         task = task with { Container = task.Container with { Hosts = ["10.9.9.9 db"] } };
         await _host.RunAsync(task);
-        var said = await _host.LogAsync(task.TaskId.Value);
-        Assert.That(said, Does.Contain("127.0.0.1/8").And.Contain("10.0.1.5/32"));
-        Assert.That(said, Does.EndWith($"""
+        var log = await _host.LogAsync(task.TaskId.Value);
+        Assert.That(log, Does.Contain("127.0.0.1/8").And.Contain("10.0.1.5/32"));
+        Assert.That(log, Does.EndWith($"""
             nameserver 10.0.1.1
             127.0.0.1 localhost
             ::1 localhost ip6-localhost ip6-loopback
@@ -112,11 +112,11 @@ public sealed class ProcessNetworksTests
 
     [TestCase(false, TestName = "A_daemon_that_is_killed_before_the_task_has_joined_leaves_nothing_that_runs")]
     [TestCase(true, TestName = "A_daemon_that_is_killed_after_its_word_leaves_a_task_that_runs")]
-    public async Task The_daemon_is_killed_at(bool afterItsWord)
+    public async Task The_daemon_is_killed_at(bool afterSignal)
     {
         var id = await _host.Runtime.PrepareAsync(Joined("exec sleep 1000"), default);
-        // The shell stands for the daemon: it alone holds the other end of what the shim waits at.
-        var word = afterItsWord ? "read thread; echo $thread; printf g >&3; kill -9 $$" : "read thread; echo $thread; kill -9 $$";
+        // The shell plays the daemon: only it holds the other end of the pipe on which the shim waits.
+        var word = afterSignal ? "read thread; echo $thread; printf g >&3; kill -9 $$" : "read thread; echo $thread; kill -9 $$";
         var start = new ProcessStartInfo("/bin/bash",
             ["-c", $"coproc {{ exec {ProcessHost.SelfPath} task-shim {_host.PathOf(id, "")}; }}; exec 3>&${{COPROC[1]}} <&${{COPROC[0]}}; {word}"])
         {
@@ -127,16 +127,16 @@ public sealed class ProcessNetworksTests
         var thread = int.Parse((await daemon.StandardOutput.ReadLineAsync())!, CultureInfo.InvariantCulture);
         await daemon.WaitForExitAsync();
 
-        if (afterItsWord)
+        if (afterSignal)
             await ProcessHost.AwaitAsync(_host.Runtime, id, seen => seen.State == ContainerState.Running, "its start");
         else
             await ProcessHost.AwaitAsync(_host.Runtime, id, _ => !ProcessHost.Lives(thread), "the end of the supervisor");
         await using var next = _host.Another();
         var found = (await next.ListAsync(default)).Single();
-        Assert.That(found.State, Is.EqualTo(afterItsWord ? ContainerState.Running : ContainerState.Created));
+        Assert.That(found.State, Is.EqualTo(afterSignal ? ContainerState.Running : ContainerState.Created));
         await next.StartAsync(id, default);
         Assert.That((await next.InspectAsync(id, default))!.State, Is.EqualTo(ContainerState.Running));
-        Assert.That(_joined, Has.Count.EqualTo(afterItsWord ? 0 : 1));
+        Assert.That(_joined, Has.Count.EqualTo(afterSignal ? 0 : 1));
     }
 
     [Test]
@@ -154,23 +154,23 @@ public sealed class ProcessNetworksTests
     }
 
     [Test]
-    public async Task A_companion_has_the_network_and_the_names_of_the_task_that_it_shares()
+    public async Task A_sidecar_shares_the_network_and_DNS_settings_of_its_task()
     {
         var task = Joined("exec sleep 1000");
-        var companion = ProcessHost.Shell("ip -o -4 addr; cat /etc/resolv.conf") with
+        var sidecar = ProcessHost.Shell("ip -o -4 addr; cat /etc/resolv.conf") with
         {
             Shared = [new SharedSource(task.TaskId, new Dependency("web") { Network = true })],
         };
-        var e = await Failing.Of(() => _host.Runtime.PrepareAsync(companion, default));
+        var e = await Failing.Of(() => _host.Runtime.PrepareAsync(sidecar, default));
         Assert.That((e.Failure, e.Message),
             Is.EqualTo((RuntimeFailure.NotYet, "waiting for web to run on this node: this task shares its network")));
         await _host.Runtime.PrepareAsync(task, default);
-        await _host.Runtime.PrepareAsync(companion, default);
-        e = await Failing.Of(() => _host.Runtime.StartAsync(companion.TaskId.Value, default));
+        await _host.Runtime.PrepareAsync(sidecar, default);
+        e = await Failing.Of(() => _host.Runtime.StartAsync(sidecar.TaskId.Value, default));
         Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.NotYet), "it does not run yet");
         await _host.Runtime.StartAsync(task.TaskId.Value, default);
-        await _host.RunAsync(companion);
-        Assert.That(await _host.LogAsync(companion.TaskId.Value), Does.Contain("10.0.1.5").And.EndWith("nameserver 10.0.1.1\n"));
+        await _host.RunAsync(sidecar);
+        Assert.That(await _host.LogAsync(sidecar.TaskId.Value), Does.Contain("10.0.1.5").And.EndWith("nameserver 10.0.1.1\n"));
     }
 
     [Test]
@@ -192,7 +192,7 @@ public sealed class ProcessNetworksTests
 
     [TestCase("bridge", "", "requires Docker")]
     [TestCase("", "macvlan", "macvlan")]
-    public async Task What_only_an_engine_has_is_refused(string node, string driver, string word)
+    public async Task Networks_that_require_Docker_are_refused(string node, string driver, string word)
     {
         var task = ProcessHost.Shell("true") with
         {
@@ -225,7 +225,7 @@ public sealed class ProcessNetworksTests
     }
 
     [Test]
-    public async Task Files_that_are_lost_with_the_hosts_are_put_back()
+    public async Task Lost_resolv_conf_and_hosts_mounts_are_restored()
     {
         var id = await _host.StartAsync(Joined("exec sleep 1000"));
         var pid = (await _host.Runtime.InspectAsync(id, default))!.Pid;
@@ -260,7 +260,7 @@ public sealed class ProcessNetworksTests
 
     private static string? Space(int pid, string kind) => new FileInfo($"/proc/{pid}/ns/{kind}").LinkTarget;
 
-    /// <summary>Of a thread.</summary>
+    /// <summary>The process ID of a thread.</summary>
     private static int ProcessOf(int thread) => int.Parse(
         File.ReadLines($"/proc/{thread}/status").First(line => line.StartsWith("Tgid:", StringComparison.Ordinal))[5..],
         CultureInfo.InvariantCulture);

@@ -47,7 +47,7 @@ internal sealed class CoreDisk
         Snapshot = Encoding.UTF8.GetBytes(string.Join(' ', state));
     }
 
-    /// <summary>Loses what was durable.</summary>
+    /// <summary>Simulates the loss of durable entries.</summary>
     public void Forget(ulong from) => Entries.RemoveAll(entry => entry.Index >= from);
 
     private void Receive(Message.SnapshotChunk chunk)

@@ -3,11 +3,11 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Support.Raft.Algorithm;
 
-/// <summary>Members and what is on the way between them. Nothing moves unless it is told to.</summary>
+/// <summary>Raft members and the messages in flight between them. The test drives every tick and delivery.</summary>
 internal sealed class CoreGroup
 {
     public const int ElectionTicks = 10;
-    private const int MostSteps = 10_000;
+    private const int MaxSteps = 10_000;
 
     private readonly SortedDictionary<ulong, CoreMember> _members = [];
     private readonly HashSet<(ulong From, ulong To)> _cut = [];
@@ -32,17 +32,17 @@ internal sealed class CoreGroup
             Start(member.Id.Value, membership);
     }
 
-    /// <summary>Messages on the way, oldest first.</summary>
+    /// <summary>Messages in flight, oldest first.</summary>
     public List<Message> Wire { get; } = [];
 
     public CoreMember this[ulong id] => _members[id];
 
     public IEnumerable<CoreMember> Members => _members.Values;
 
-    /// <summary>A host that waits to be taken in.</summary>
+    /// <summary>Starts a node that is waiting to be added to the group.</summary>
     public void Join(ulong id) => Start(id, new Membership { Incarnation = 7 });
 
-    /// <summary>Does something to a member, then whatever that makes it want.</summary>
+    /// <summary>Runs an action on a member, then processes the member's resulting output.</summary>
     public void Do(ulong id, Action<RaftCore> action)
     {
         action(_members[id].Core);
@@ -65,7 +65,7 @@ internal sealed class CoreGroup
         }
     }
 
-    /// <summary>Lets time pass at one member until it asks for votes.</summary>
+    /// <summary>Ticks one member until it starts a pre-vote or an election.</summary>
     public void Campaign(ulong id)
     {
         var core = _members[id].Core;
@@ -111,7 +111,7 @@ internal sealed class CoreGroup
         Work(id);
     }
 
-    /// <summary>Delivers what is on the way now; what is sent meanwhile waits.</summary>
+    /// <summary>Delivers the messages now in flight. Messages sent in response stay queued.</summary>
     public void Deliver(Func<Message, bool>? which = null)
     {
         var due = Wire.Where(message => which?.Invoke(message) ?? true).ToArray();
@@ -125,10 +125,10 @@ internal sealed class CoreGroup
 
     public void Drop(Func<Message, bool>? which = null) => Wire.RemoveAll(message => which?.Invoke(message) ?? true);
 
-    /// <summary>Delivers and flushes until nothing moves any more.</summary>
+    /// <summary>Delivers and flushes until the group is idle.</summary>
     public void Settle()
     {
-        for (var step = 0; step < MostSteps; step++)
+        for (var step = 0; step < MaxSteps; step++)
         {
             if (Wire.Count > 0)
                 Deliver();

@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Support.Raft.Algorithm;
 
-/// <summary>A core with a disk that flushes when it is told, and a state that is the list of its commands.</summary>
+/// <summary>A Raft core whose disk flushes on demand. Its state machine is the list of applied commands.</summary>
 internal sealed class CoreMember
 {
     private readonly RaftOptions _options;
@@ -28,10 +28,10 @@ internal sealed class CoreMember
     public Flush? Pending { get; private set; }
     public bool CanReadSnapshots { get; set; } = true;
 
-    /// <summary>Those too that are taken later.</summary>
+    /// <summary>Also makes future snapshots unreadable.</summary>
     public bool LosesAllSnapshots { get; set; }
 
-    /// <summary>Does what the core wants, but for flushes, which wait.</summary>
+    /// <summary>Processes the core's output. Flushes stay pending.</summary>
     public List<Message> Work()
     {
         var messages = new List<Message>();

@@ -4,7 +4,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Support.Raft.Algorithm;
 
-/// <summary>What members do, in one line each.</summary>
+/// <summary>Formats Raft messages and writes as one-line trace entries.</summary>
 internal static class CoreTrace
 {
     public static string Describe(LogPosition position) => $"{position.Index}@{position.Term}";

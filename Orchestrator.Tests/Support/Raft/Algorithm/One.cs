@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Support.Raft.Algorithm;
 
-/// <summary>Member 1 of a group of three alone, and what its peers 2 and 3 say to it.</summary>
+/// <summary>Member 1 of a group of three, in isolation. The test supplies the messages of peers 2 and 3.</summary>
 internal sealed class One
 {
     public static readonly MemberId Self = new(1);
@@ -24,7 +24,7 @@ internal sealed class One
 
     public RaftCore Core { get; }
 
-    /// <summary>The write that is under way.</summary>
+    /// <summary>The disk write in progress.</summary>
     public Flush? Pending { get; private set; }
 
     public List<LogEntry> Committed { get; } = [];
@@ -47,7 +47,7 @@ internal sealed class One
         ulong term, LogPosition previous, ulong commit = 0, params LogEntry[] entries) =>
         new(Two, Self, term, previous, [.. entries], commit, ReadRound: 0);
 
-    /// <summary>Gives it a message; what it says to that, writes not yet done.</summary>
+    /// <summary>Delivers a message and returns the messages sent before any pending write completes.</summary>
     public Message[] Hears(Message message)
     {
         Core.Step(message);
@@ -56,20 +56,20 @@ internal sealed class One
 
     public Message[] Says()
     {
-        var said = new List<Message>();
+        var sent = new List<Message>();
         for (var ready = Core.TakeReady(); !ready.IsEmpty; ready = Core.TakeReady())
         {
-            said.AddRange(ready.Messages);
+            sent.AddRange(ready.Messages);
             Committed.AddRange(ready.Committed);
             Reads.AddRange(ready.Reads);
             Pending = ready.Flush ?? Pending;
             if (!ready.Committed.IsEmpty)
                 Core.Applied(ready.Committed[^1].Index);
         }
-        return [.. said];
+        return [.. sent];
     }
 
-    /// <summary>The write that is under way is done; what it says then.</summary>
+    /// <summary>Completes the pending write and returns the messages sent afterwards.</summary>
     public Message[] Flushes()
     {
         var flush = Pending!;
@@ -80,16 +80,16 @@ internal sealed class One
 
     public Message[] Ticks(int ticks)
     {
-        var said = new List<Message>();
+        var sent = new List<Message>();
         for (var i = 0; i < ticks; i++)
         {
             Core.Tick();
-            said.AddRange(Says());
+            sent.AddRange(Says());
         }
-        return [.. said];
+        return [.. sent];
     }
 
-    /// <summary>Makes it the leader of the term after its own, with its first entry durable.</summary>
+    /// <summary>Elects the member leader of the next term, with its first entry durable.</summary>
     public One Leads()
     {
         while (Core.Role == RaftRole.Follower)

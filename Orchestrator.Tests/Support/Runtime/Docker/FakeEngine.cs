@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.Tests.Support.Runtime.Docker;
 
-/// <summary>An engine that says what a test tells it to, on a unix socket of its own.</summary>
+/// <summary>A fake Docker Engine with scripted responses, on its own unix socket.</summary>
 internal sealed class FakeEngine : IAsyncDisposable
 {
     private readonly string _directory = System.IO.Directory.CreateTempSubdirectory("swarmnet-engine-").FullName;
@@ -30,7 +30,7 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     public string Endpoint => "unix://" + Socket;
 
-    /// <summary>What it says of itself.</summary>
+    /// <summary>The response body of <c>/version</c>.</summary>
     public string Version { get; set; } = "{}";
 
     public static async Task<FakeEngine> StartAsync(RequestDelegate script, string apiVersion = "1.41")
@@ -69,7 +69,7 @@ internal static class FakeAnswers
     public static Task Refuse(this HttpContext context, int status, string message) =>
         context.Json($$"""{"message":"{{message.Replace("\"", "\\\"", StringComparison.Ordinal)}}"}""", status);
 
-    /// <summary>Never answers, or never goes on.</summary>
+    /// <summary>Stalls the response until the request is aborted.</summary>
     public static async Task Hang(this HttpContext context) =>
         await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.RequestAborted)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -11,7 +11,7 @@ internal static class RuntimeTasks
     public static DockerRuntime Runtime(EngineClient client) =>
         new(client, Cluster, TimeProvider.System, NullLogger.Instance);
 
-    /// <summary>Its name is <c>web.1.</c> and the task's id. No registry is asked for an image that is there.</summary>
+    /// <summary>A task named <c>web.1.ID</c> whose image is pulled only if missing.</summary>
     public static RuntimeTask Task(string id, ContainerSpec? spec = null) => new(
         new TaskId(id), Cluster, new NodeId("node1"), new ServiceId("service1"), "web", $"web.1.{id}",
         spec ?? new ContainerSpec { Image = "busybox:local" })

@@ -5,9 +5,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.Tests.Support.Runtime.Processes;
 
-/// <summary>
-/// A data directory of its own with a process runtime on it, and everything that ran there removed at the end.
-/// </summary>
+/// <summary>A process runtime on a temporary data directory. Disposing it removes all of its tasks.</summary>
 internal sealed class ProcessHost : IAsyncDisposable
 {
     internal static readonly ClusterId Cluster = new("testcluster");
@@ -16,7 +14,7 @@ internal sealed class ProcessHost : IAsyncDisposable
 
     private readonly Func<TaskId, int, ImmutableArray<string>, CancellationToken, Task>? _join;
 
-    /// <param name="join">puts tasks on their networks; null: there are none</param>
+    /// <param name="join">attaches tasks to their networks; null if there are no networks</param>
     internal ProcessHost(Func<TaskId, int, ImmutableArray<string>, CancellationToken, Task>? join = null)
     {
         _join = join;
@@ -29,7 +27,7 @@ internal sealed class ProcessHost : IAsyncDisposable
 
     internal static string SelfPath => Path.Combine(TestContext.CurrentContext.TestDirectory, "swarmnet");
 
-    /// <summary>What a restarted daemon would have.</summary>
+    /// <summary>A new runtime on the same directory, as after a daemon restart.</summary>
     internal ProcessRuntime Another()
     {
         var options = new ProcessRuntimeOptions(_dataDir, Cluster, SelfPath)
@@ -68,18 +66,18 @@ internal sealed class ProcessHost : IAsyncDisposable
         await AwaitAsync(Runtime, await StartAsync(task), seen => seen.State == ContainerState.Exited, "its end");
 
     internal static async Task<ContainerObservation> AwaitAsync(
-        ProcessRuntime runtime, string id, Func<ContainerObservation, bool> isSo, string what)
+        ProcessRuntime runtime, string id, Func<ContainerObservation, bool> condition, string what)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Patience);
         ContainerObservation? last = null;
         try
         {
-            await foreach (var change in runtime.WatchAsync(patience.Token))
+            await foreach (var change in runtime.WatchAsync(timeout.Token))
             {
                 if (change.ContainerId is not null && change.ContainerId != id)
                     continue;
-                last = await runtime.InspectAsync(id, patience.Token);
-                if (last is not null && isSo(last))
+                last = await runtime.InspectAsync(id, timeout.Token);
+                if (last is not null && condition(last))
                     return last;
             }
         }
@@ -93,21 +91,21 @@ internal sealed class ProcessHost : IAsyncDisposable
 
     internal async Task<string> LogAsync(string id, LogOptions? options = null)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Patience);
         var text = new StringBuilder();
         var container = new ContainerObservation(id, new TaskId(id), ContainerState.Running);
         options ??= new LogOptions { Follow = true };
-        await foreach (var line in Runtime.LogsAsync(container, options, patience.Token))
+        await foreach (var line in Runtime.LogsAsync(container, options, timeout.Token))
             text.Append(Encoding.UTF8.GetString(line.Text.Span));
         return text.ToString();
     }
 
-    /// <summary>The first whole line that it prints.</summary>
+    /// <summary>The first complete line of the task's output.</summary>
     internal async Task<string> FirstLineAsync(string id)
     {
-        using var patience = new CancellationTokenSource(Patience);
+        using var timeout = new CancellationTokenSource(Patience);
         var container = new ContainerObservation(id, new TaskId(id), ContainerState.Running);
-        await foreach (var line in Runtime.LogsAsync(container, new LogOptions { Follow = true }, patience.Token))
+        await foreach (var line in Runtime.LogsAsync(container, new LogOptions { Follow = true }, timeout.Token))
             return Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n');
         throw new AssertionException("it printed nothing");
     }

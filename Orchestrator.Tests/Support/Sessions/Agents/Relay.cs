@@ -3,7 +3,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.Tests.Support.Sessions.Agents;
 
-/// <summary>A TCP relay that can stop carrying bytes without closing anything, as a frozen host does.</summary>
+/// <summary>A TCP relay that can stop forwarding without closing connections, like a frozen host.</summary>
 internal sealed class Relay : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -42,7 +42,7 @@ internal sealed class Relay : IAsyncDisposable
         try
         {
             while (true)
-                open.Add(CarryAsync(await _listener.AcceptTcpClientAsync(_stop.Token)));
+                open.Add(ForwardAsync(await _listener.AcceptTcpClientAsync(_stop.Token)));
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException)
         {
@@ -50,7 +50,7 @@ internal sealed class Relay : IAsyncDisposable
         }
     }
 
-    private async Task CarryAsync(TcpClient agent)
+    private async Task ForwardAsync(TcpClient agent)
     {
         using var manager = new TcpClient();
         using (agent)

@@ -6,12 +6,12 @@ namespace Orchestrator.Tests.Unit.Primitives.Collections;
 
 public sealed class SortedMapTests
 {
-    /// <summary>Alike at their start, so that keys part late; one sorts differently as bytes than as characters.</summary>
-    private static readonly string[] Starts =
+    /// <summary>Shared prefixes make keys differ late. One sorts differently as bytes than as characters.</summary>
+    private static readonly string[] Prefixes =
         ["", "a", "ab", "abcdefgh", "abcdefghi", "abcdefg\u00fe", "abcdefg\u00ff", "\u00ffa", "\u0100", "\u0101a", "a\0", "\uffff"];
 
     [Test]
-    public void It_is_what_a_sorted_dictionary_is([Range(1, 60)] int seed)
+    public void The_map_behaves_like_a_SortedDictionary([Range(1, 60)] int seed)
     {
         var random = new Random(seed);
         var expected = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -63,7 +63,7 @@ public sealed class SortedMapTests
     }
 
     [Test]
-    public void What_changed_nothing_is_the_same_map()
+    public void A_no_op_returns_the_same_map()
     {
         var map = SortedMap<int>.Empty.SetItem("a", 1);
         Assert.That(map.ToBuilder().ToImmutable(), Is.SameAs(map));
@@ -77,7 +77,7 @@ public sealed class SortedMapTests
         ArbMap.Default.ArbFor<string[]>(),
         texts =>
         {
-            string[] keys = [.. texts.OfType<string>().SelectMany(text => Starts.Select(start => start + text)).Distinct()];
+            string[] keys = [.. texts.OfType<string>().SelectMany(text => Prefixes.Select(start => start + text)).Distinct()];
             var builder = SortedMap<bool>.Empty.ToBuilder();
             foreach (var key in keys)
                 builder[key] = true;
@@ -85,7 +85,7 @@ public sealed class SortedMapTests
         }).CheckSeeded();
 
     [Test]
-    public void A_map_of_maps_leaves_out_empty_ones_and_keeps_what_was_handed_out()
+    public void A_map_of_maps_omits_empty_groups_and_keeps_earlier_versions_intact()
     {
         var first = new GroupedMapBuilder<int>(SortedMap<SortedMap<int>>.Empty);
         first.Open("a")["x"] = 1;
@@ -113,7 +113,7 @@ public sealed class SortedMapTests
         Assert.That(builder.Count, Is.EqualTo(expected.Count));
     }
 
-    private static string KeyOf(int number) => Starts[number % Starts.Length] + (char)('a' + (number % 7)) + number;
+    private static string KeyOf(int number) => Prefixes[number % Prefixes.Length] + (char)('a' + (number % 7)) + number;
 
     private static int Gcd(int a, int b) => b == 0 ? a : Gcd(b, a % b);
 }

@@ -3,14 +3,14 @@ using Orchestrator.Tests.Support.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Raft.Algorithm;
 
-/// <summary>Groups of several sizes in good weather.</summary>
+/// <summary>Raft groups of several sizes, without faults.</summary>
 public sealed class GroupTests
 {
     [TestCase(1)]
     [TestCase(2)]
     [TestCase(3)]
     [TestCase(5)]
-    public void Every_member_applies_what_the_leader_took_in_that_order(int voters)
+    public void Every_member_applies_the_proposals_in_order(int voters)
     {
         var group = new CoreGroup(voters);
         group.Elect(1);
@@ -31,7 +31,7 @@ public sealed class GroupTests
 
     [TestCase(3)]
     [TestCase(5)]
-    public void Time_alone_makes_exactly_one_leader(int voters)
+    public void Ticks_alone_elect_exactly_one_leader(int voters)
     {
         var group = new CoreGroup(voters);
         group.TickAll(10 * CoreGroup.ElectionTicks);

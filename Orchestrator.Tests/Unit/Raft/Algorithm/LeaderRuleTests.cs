@@ -15,7 +15,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void Appends_go_out_beside_the_own_write()
+    public void Appends_are_sent_in_parallel_with_the_local_write()
     {
         var one = new One().Leads();
         one.Acknowledged(1, Two);
@@ -62,7 +62,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void What_a_member_acknowledged_never_falls()
+    public void The_match_index_never_decreases()
     {
         var one = new One().Leads();
         one.Core.Propose(new byte[] { 1 });
@@ -83,7 +83,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void News_of_a_commit_goes_at_once_only_where_somebody_waits_for_it()
+    public void A_commit_is_sent_immediately_only_to_a_follower_that_waits_for_it()
     {
         var one = new One().Leads();
         one.Acknowledged(1, Two);
@@ -94,17 +94,17 @@ public sealed class LeaderRuleTests
         one.Flushes();
         Assert.That(one.Acknowledged(2, Two), Is.Empty);
         Assert.That(one.Core.CommitIndex, Is.EqualTo(2));
-        Assert.That(News(one.Ticks(1)), Is.EquivalentTo(new[] { (Two, 2UL), (Three, 2UL) }));
+        Assert.That(Commits(one.Ticks(1)), Is.EquivalentTo(new[] { (Two, 2UL), (Three, 2UL) }));
         one.Hears(new Message.Forward(Three, Self, one.Core.Term, new byte[] { 2 }));
         one.Flushes();
-        Assert.That(News(one.Acknowledged(3, Two)), Is.EqualTo(new[] { (Three, 3UL) }));
+        Assert.That(Commits(one.Acknowledged(3, Two)), Is.EqualTo(new[] { (Three, 3UL) }));
 
-        static IEnumerable<(MemberId, ulong)> News(Message[] said) =>
-            said.OfType<Message.Append>().Select(append => (append.To, append.Commit));
+        static IEnumerable<(MemberId, ulong)> Commits(Message[] messages) =>
+            messages.OfType<Message.Append>().Select(append => (append.To, append.Commit));
     }
 
     [Test]
-    public void A_silent_member_is_sent_to_within_its_window_and_no_further()
+    public void Appends_to_an_unresponsive_member_stay_within_the_inflight_window()
     {
         var one = new One(adjust: options => options with { MaxInflightAppends = 3 }).Leads();
         one.Acknowledged(1, Two);
@@ -135,7 +135,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void Too_large_or_too_much_is_refused()
+    public void Oversized_and_excess_proposals_are_rejected()
     {
         var one = new One(
             adjust: options => options with { MaxEntryBytes = 1000, MaxUncommittedBytes = 1000 }).Leads();
@@ -147,7 +147,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void A_leader_that_hears_no_quorum_steps_down()
+    public void A_leader_without_quorum_contact_steps_down()
     {
         var one = new One().Leads();
         one.Ticks(CoreGroup.ElectionTicks - 1);
@@ -157,7 +157,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void A_leader_whose_disk_hangs_steps_down_though_it_is_heard()
+    public void A_leader_whose_disk_hangs_steps_down_despite_quorum_contact()
     {
         var one = new One().Leads();
         one.Core.Propose(new byte[1]);
@@ -171,28 +171,28 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void An_idle_leader_tries_its_disk_and_steps_down_when_it_hangs()
+    public void An_idle_leader_probes_its_disk_and_steps_down_when_it_hangs()
     {
         var one = new One().Leads();
-        HeardFor(one, (2 * CoreGroup.ElectionTicks) - 1);
+        TickWithAcks(one, (2 * CoreGroup.ElectionTicks) - 1);
         Assert.That(one.Pending, Is.Null);
-        HeardFor(one, 1);
+        TickWithAcks(one, 1);
         Assert.That(one.Pending!.HardState, Is.EqualTo(new HardState(1, Self)), "what is there already");
         one.Flushes();
-        HeardFor(one, 2 * CoreGroup.ElectionTicks);
+        TickWithAcks(one, 2 * CoreGroup.ElectionTicks);
         Assert.That(one.Pending, Is.Not.Null);
         Assert.That(one.Core.Role, Is.EqualTo(RaftRole.Leader));
-        HeardFor(one, CoreGroup.ElectionTicks);
+        TickWithAcks(one, CoreGroup.ElectionTicks);
         Assert.That(one.Core.Role, Is.EqualTo(RaftRole.Follower));
     }
 
     [Test]
-    public void A_leader_that_writes_anyway_or_has_nobody_to_hand_over_to_does_not_try_its_disk()
+    public void A_busy_leader_or_sole_voter_does_not_probe_its_disk()
     {
         var busy = new One().Leads();
         for (var round = 0; round < 4; round++)
         {
-            HeardFor(busy, CoreGroup.ElectionTicks);
+            TickWithAcks(busy, CoreGroup.ElectionTicks);
             busy.Core.Propose(new byte[1]);
             busy.Says();
             Assert.That(busy.Pending!.HardState, Is.Null);
@@ -215,7 +215,7 @@ public sealed class LeaderRuleTests
         var before = one.Core.LastPosition;
         foreach (var from in new[] { Two, Three })
         {
-            // Nobody else leads its term, and of older terms nobody leads any more: whatever they say is not heard.
+            // The leader ignores appends from its own term, which has no other leader, and from older terms.
             one.Hears(new Message.Append(from, Self, 2, default, [Entry(1, 2)], Commit: 1, ReadRound: 0));
             one.Hears(new Message.Append(from, Self, 1, default, [Entry(1, 1)], Commit: 1, ReadRound: 0));
             one.Hears(new Message.AppendReply(from, Self, 2, Accepted: false, default, 0) { Refused = 2 });
@@ -228,7 +228,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void A_newer_term_ends_the_office()
+    public void A_newer_term_ends_the_leadership()
     {
         var one = new One().Leads();
         one.Hears(new Message.AppendReply(Two, Self, 9, Accepted: false, default, 0));
@@ -236,21 +236,21 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void A_read_waits_for_the_first_entry_of_the_term_and_then_for_a_quorum_asked_after_it()
+    public void A_read_waits_for_the_first_entry_of_the_term_and_a_later_quorum_round()
     {
         var one = new One().Leads();
         one.Core.Read(5);
         Assert.That(one.Says(), Is.Empty);
-        var asked = one.Acknowledged(1, Two).OfType<Message.Append>().First(append => append.To == Two);
+        var request = one.Acknowledged(1, Two).OfType<Message.Append>().First(append => append.To == Two);
         Assert.That(one.Reads, Is.Empty);
         one.Acknowledged(1, Two);
         Assert.That(one.Reads, Is.Empty, "an answer to an older question");
-        one.Acknowledged(1, Two, asked.ReadRound);
+        one.Acknowledged(1, Two, request.ReadRound);
         Assert.That(one.Reads, Is.EqualTo(new[] { new ReadReady(5, 1) }));
     }
 
     [Test]
-    public void Reads_are_refused_when_the_office_ends_and_when_there_are_too_many()
+    public void Reads_are_rejected_on_leadership_loss_and_above_the_limit()
     {
         var one = new One(adjust: options => options with { MaxPendingReads = 1 }).Leads();
         one.Core.Read(5);
@@ -276,7 +276,7 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void A_followers_read_that_nobody_answers_is_refused_in_the_end()
+    public void A_followers_read_times_out_without_a_response()
     {
         var one = new One(new HardState(1, MemberId.None));
         one.Hears(Append(1, default));
@@ -292,8 +292,8 @@ public sealed class LeaderRuleTests
         Assert.That(one.Reads, Has.Count.EqualTo(1), "each once");
     }
 
-    /// <summary>A peer answers all the time.</summary>
-    private static void HeardFor(One one, int ticks)
+    /// <summary>Ticks the leader while a peer keeps acknowledging.</summary>
+    private static void TickWithAcks(One one, int ticks)
     {
         for (var tick = 0; tick < ticks; tick++)
         {

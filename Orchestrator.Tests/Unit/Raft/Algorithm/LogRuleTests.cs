@@ -43,7 +43,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void An_append_that_does_not_join_is_refused_with_a_place_to_try()
+    public void A_mismatched_append_is_rejected_with_a_retry_hint()
     {
         var one = Follower(term: 4, Entry(1, 1), Entry(2, 2), Entry(3, 2), Entry(4, 2));
         var reply = (Message.AppendReply)one.Hears(Append(4, new LogPosition(4, 3))).Single();
@@ -53,7 +53,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void Entries_that_conflict_are_cut_with_all_behind_them()
+    public void A_conflicting_entry_and_all_later_ones_are_truncated()
     {
         var one = Follower(term: 2, Entry(1, 1), Entry(2, 1), Entry(3, 1));
         one.Hears(Append(2, new LogPosition(1, 1), 0, Entry(2, 2)));
@@ -63,7 +63,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void A_late_append_does_not_cut_what_came_after_it()
+    public void A_delayed_append_does_not_truncate_later_entries()
     {
         var one = Follower(term: 1);
         one.Hears(Append(1, Start, 0, Entry(1, 1), Entry(2, 1), Entry(3, 1)));
@@ -74,7 +74,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void The_end_of_an_overtaken_write_makes_nothing_durable_that_came_in_its_place()
+    public void Completing_a_superseded_write_does_not_make_replacement_entries_durable()
     {
         var one = Follower(term: 1);
         one.Hears(Append(1, Start, 0, Entry(1, 1), Entry(2, 1)));
@@ -86,7 +86,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void The_same_entries_again_in_an_overtaken_write_count_only_when_written_again()
+    public void Entries_restored_during_a_superseded_write_are_durable_only_once_rewritten()
     {
         var one = Follower(term: 1);
         one.Hears(Append(1, Start, 0, Entry(1, 1)));
@@ -98,7 +98,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void What_is_committed_is_handed_out_only_when_it_is_durable_here_and_once()
+    public void Committed_entries_are_applied_once_and_only_when_locally_durable()
     {
         var one = Follower(term: 1);
         one.Hears(Append(1, Start, 2, Entry(1, 1), Entry(2, 1)));
@@ -109,7 +109,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void A_follower_commits_no_further_than_it_knows_to_share()
+    public void A_follower_commits_only_up_to_the_last_matched_entry()
     {
         var one = Follower(term: 2, Entry(1, 1), Entry(2, 1), Entry(3, 1));
         one.Hears(Append(2, new LogPosition(1, 1), 3));
@@ -117,7 +117,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void A_leader_that_contradicts_what_is_committed_stops_the_work()
+    public void An_append_that_conflicts_with_a_committed_entry_is_an_invariant_violation()
     {
         var one = Follower(term: 1);
         one.Hears(Append(1, Start, 1, Entry(1, 1)));
@@ -126,7 +126,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void An_old_leader_is_told_the_newer_term()
+    public void A_stale_leader_receives_the_newer_term()
     {
         var one = new One(new HardState(5, MemberId.None));
         var reply = (Message.AppendReply)one.Hears(Append(4, Start, 0, Entry(1, 4))).Single();
@@ -134,7 +134,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void Another_who_claims_to_lead_the_same_term_is_not_heard()
+    public void A_second_leader_of_the_same_term_is_ignored()
     {
         var one = Follower(term: 1);
         one.Hears(Append(1, Start));
@@ -143,7 +143,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void Entries_that_do_not_belong_together_have_no_effect([Range(0, 4)] int which)
+    public void Malformed_entries_have_no_effect([Range(0, 4)] int which)
     {
         var one = Follower(term: 2);
         Assert.That(one.Hears(Append(2, Start, 0, Malformed[which])), Is.Empty);
@@ -151,7 +151,7 @@ public sealed class LogRuleTests
     }
 
     [Test]
-    public void A_member_that_forgot_what_it_acknowledged_says_so_and_falls_silent()
+    public void A_member_that_lost_acknowledged_entries_reports_it_and_stops_sending()
     {
         var one = Follower(term: 1, Entry(1, 1));
         one.Hears(Append(1, new LogPosition(1, 1)) with { Acknowledged = 3 });
@@ -162,9 +162,9 @@ public sealed class LogRuleTests
 
     private static One Follower(ulong term, params LogEntry[] log) => new(new HardState(term, MemberId.None), log);
 
-    private static LogPosition Match(Message[] said)
+    private static LogPosition Match(Message[] sent)
     {
-        var reply = (Message.AppendReply)said.Single();
+        var reply = (Message.AppendReply)sent.Single();
         Assert.That(reply.Accepted);
         return reply.Match;
     }

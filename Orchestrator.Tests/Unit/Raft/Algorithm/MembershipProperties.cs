@@ -7,13 +7,13 @@ using ForAll = FsCheck.NUnit.PropertyAttribute;
 
 namespace Orchestrator.Tests.Unit.Raft.Algorithm;
 
-/// <summary>Quorums and steps from one membership to the next, against counting everything.</summary>
+/// <summary>Checks quorums and single-step membership changes against brute-force enumeration.</summary>
 public sealed class MembershipProperties
 {
-    private const int MostIds = 5;
+    private const int MaxIds = 5;
 
     [ForAll(MaxTest = 500, Replay = SeededProperties.Replay)]
-    public void What_is_agreed_is_the_largest_number_that_a_majority_has(byte[] reached)
+    public void The_agreed_index_is_the_largest_that_a_majority_has(byte[] reached)
     {
         var values = reached.Select(value => (ulong)value).ToArray();
         var expected = values.Append(0UL).Where(value => value == 0
@@ -22,7 +22,7 @@ public sealed class MembershipProperties
     }
 
     [Test]
-    public void Every_step_there_is_is_found_and_no_other_and_its_quorums_meet()
+    public void Exactly_the_single_step_changes_are_accepted_and_their_quorums_overlap()
     {
         var all = Enumerable.Range(0, 243).Select(OfMembers).Where(membership => membership.Voters() > 0).ToArray();
         foreach (var before in all)
@@ -33,7 +33,7 @@ public sealed class MembershipProperties
             {
                 Assert.That(next.IsOneStepFrom(before), Is.EqualTo(steps.Contains(Text(next))), Text(next));
                 if (next.IsOneStepFrom(before))
-                    AssertQuorumsMeet(before, next);
+                    AssertQuorumsOverlap(before, next);
             }
         }
     }
@@ -50,7 +50,7 @@ public sealed class MembershipProperties
     }
 
     [ForAll(MaxTest = 500, Replay = SeededProperties.Replay)]
-    public void A_membership_comes_back_from_its_bytes(ushort shape, string? node)
+    public void A_membership_round_trips_through_the_codec(ushort shape, string? node)
     {
         var membership = Of(shape);
         if (!membership.Members.IsEmpty)
@@ -61,7 +61,7 @@ public sealed class MembershipProperties
     }
 
     [ForAll(MaxTest = 2000, Replay = SeededProperties.Replay)]
-    public void Other_bytes_are_refused_and_nothing_else_happens(ushort shape, ushort at, byte value)
+    public void Corrupted_bytes_are_rejected_or_round_trip(ushort shape, ushort at, byte value)
     {
         var bytes = MembershipCodec.Encode(Of(shape));
         Assert.That(() => MembershipCodec.Decode(bytes.AsSpan(0, at % bytes.Length)), Throws.TypeOf<InvalidDataException>());
@@ -71,7 +71,7 @@ public sealed class MembershipProperties
             Assert.That(MembershipCodec.Encode(membership), Is.EqualTo(bytes));
     }
 
-    private static void AssertQuorumsMeet(Membership before, Membership next)
+    private static void AssertQuorumsOverlap(Membership before, Membership next)
     {
         foreach (var one in QuorumsOf(before))
         {
@@ -80,20 +80,20 @@ public sealed class MembershipProperties
         }
     }
 
-    /// <summary>Every set of voters, as bits, that is large enough.</summary>
+    /// <summary>Every quorum, as a bit mask of voters.</summary>
     private static IEnumerable<uint> QuorumsOf(Membership membership)
     {
         var voters = membership.Members.Where(member => member.Votes).Aggregate(0u, (bits, member) => bits | Bit(member));
-        return Enumerable.Range(0, 1 << (MostIds + 3)).Select(set => (uint)set)
+        return Enumerable.Range(0, 1 << (MaxIds + 3)).Select(set => (uint)set)
             .Where(set => (set & ~voters) == 0 && BitOperations.PopCount(set) >= membership.Quorum());
     }
 
     private static uint Bit(Member member) => 1u << (int)member.Id.Value;
 
-    /// <summary>What may follow, by the list of the rules.</summary>
+    /// <summary>Every membership that one valid change can produce.</summary>
     private static IEnumerable<Membership> Steps(Membership before)
     {
-        var added = new MemberId(MostIds + 1);
+        var added = new MemberId(MaxIds + 1);
         var steps = before.Members.SelectMany(member => new[]
         {
             before.Remove(member.Id),
@@ -101,7 +101,7 @@ public sealed class MembershipProperties
         });
         if (before.Find(added) is null && !before.HasRemoved(added))
             steps = steps.Append(before.Add(added, "node", "host"));
-        for (var id = 1UL; id <= MostIds; id++)
+        for (var id = 1UL; id <= MaxIds; id++)
         {
             var free = new MemberId(id);
             if (before.Find(free) is null && !before.HasRemoved(free))
@@ -114,7 +114,7 @@ public sealed class MembershipProperties
     private static Membership OfMembers(int shape)
     {
         var members = new List<Member>();
-        for (var id = 1; id <= MostIds; id++, shape /= 3)
+        for (var id = 1; id <= MaxIds; id++, shape /= 3)
         {
             if (shape % 3 > 0)
                 members.Add(new Member(new MemberId((ulong)id), "node", "host", Votes: shape % 3 == 2));

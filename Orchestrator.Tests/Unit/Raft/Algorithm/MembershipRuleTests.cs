@@ -4,7 +4,6 @@ using static Orchestrator.Tests.Support.Raft.Algorithm.One;
 
 namespace Orchestrator.Tests.Unit.Raft.Algorithm;
 
-/// <summary>The rules of membership changes, one by one.</summary>
 [TestFixture]
 internal sealed class MembershipRuleTests
 {
@@ -28,7 +27,7 @@ internal sealed class MembershipRuleTests
     }
 
     [Test]
-    public void A_change_counts_when_it_is_in_the_log()
+    public void A_membership_change_takes_effect_when_it_is_appended()
     {
         var one = Established();
         Remove(one, Three);
@@ -38,7 +37,7 @@ internal sealed class MembershipRuleTests
     }
 
     [Test]
-    public void A_change_is_undone_with_the_entry_that_is_cut()
+    public void A_membership_change_is_undone_when_its_entry_is_truncated()
     {
         var one = new One(new HardState(1, MemberId.None));
         one.Hears(Append(1, default, 0, Entry(1, 1, Voters(1, 2, 3).Remove(Three))));
@@ -56,7 +55,7 @@ internal sealed class MembershipRuleTests
     }
 
     [Test]
-    public void A_learner_counts_for_nothing()
+    public void A_learner_does_not_count_towards_the_quorum()
     {
         var one = Established();
         one.Core.ChangeMembership(one.Core.Membership.Add(Four, "node-4", "host-4"));
@@ -85,7 +84,7 @@ internal sealed class MembershipRuleTests
     }
 
     [Test]
-    public void A_leader_that_removes_itself_does_not_count_itself_and_goes_when_it_is_committed()
+    public void A_leader_that_removes_itself_leaves_the_quorum_and_steps_down_on_commit()
     {
         var one = Established();
         Remove(one, Self);
@@ -93,24 +92,24 @@ internal sealed class MembershipRuleTests
         one.Flushes();
         one.Acknowledged(2, Two);
         Assert.That((one.Core.CommitIndex, one.Core.Role), Is.EqualTo((1UL, RaftRole.Leader)));
-        var said = one.Acknowledged(2, Three);
+        var sent = one.Acknowledged(2, Three);
         Assert.That((one.Core.CommitIndex, one.Core.Role), Is.EqualTo((2UL, RaftRole.Follower)));
-        Assert.That(said.OfType<Message.Append>().Select(append => append.Commit), Is.EqualTo(new[] { 2UL, 2UL }));
-        Assert.That(said.OfType<Message.TimeoutNow>().Count(), Is.EqualTo(1));
+        Assert.That(sent.OfType<Message.Append>().Select(append => append.Commit), Is.EqualTo(new[] { 2UL, 2UL }));
+        Assert.That(sent.OfType<Message.TimeoutNow>().Count(), Is.EqualTo(1));
     }
 
     [Test]
-    public void A_removed_member_is_sent_to_until_it_knows_and_not_for_ever()
+    public void A_removed_member_gets_appends_until_it_acknowledges_the_committed_removal()
     {
         var one = Established();
         one.Acknowledged(1, Three);
         Remove(one, Three);
         one.Says();
         one.Flushes();
-        var told = one.Acknowledged(2, Two).OfType<Message.Append>().Single(append => append.To == Three);
-        Assert.That(told.Commit, Is.EqualTo(2));
+        var commitNotice = one.Acknowledged(2, Two).OfType<Message.Append>().Single(append => append.To == Three);
+        Assert.That(commitNotice.Commit, Is.EqualTo(2));
         Assert.That(one.Core.Progress.Select(progress => progress.Id), Does.Contain(Three));
-        one.Acknowledged(2, Three, told.ReadRound);
+        one.Acknowledged(2, Three, commitNotice.ReadRound);
         Assert.That(one.Core.Progress.Select(progress => progress.Id), Is.EqualTo(new[] { Two }));
     }
 
@@ -161,7 +160,7 @@ internal sealed class MembershipRuleTests
     ];
 
     [TestCaseSource(nameof(WhatAStrangerSays)), TestCaseSource(nameof(WhatNoStrangerSays))]
-    public void A_stranger_moves_nobody_who_leads_or_hears_of_a_leader(Message message)
+    public void An_unknown_member_is_ignored_while_there_is_a_leader(Message message)
     {
         var leader = Established();
         Assert.That(leader.Hears(message), Is.Empty);
@@ -173,7 +172,7 @@ internal sealed class MembershipRuleTests
     }
 
     [TestCaseSource(nameof(WhatAStrangerSays))]
-    public void Without_a_leader_a_stranger_may_be_one_that_this_member_has_not_heard_of_yet(Message message)
+    public void Without_a_leader_an_unknown_leader_or_candidate_advances_the_term(Message message)
     {
         var one = new One(new HardState(1, MemberId.None));
         one.Hears(message);
@@ -181,7 +180,7 @@ internal sealed class MembershipRuleTests
     }
 
     [TestCaseSource(nameof(WhatNoStrangerSays))]
-    public void Without_a_leader_too_a_stranger_can_do_no_more_than_it_must(Message message)
+    public void Without_a_leader_other_messages_of_an_unknown_member_are_ignored(Message message)
     {
         var one = new One(new HardState(1, MemberId.None));
         Assert.That(one.Hears(message), Is.Empty);
@@ -194,8 +193,8 @@ internal sealed class MembershipRuleTests
         var one = new One(new HardState(1, MemberId.None));
         one.Hears(new Message.Append(Four, Self, 2, default, [Entry(1, 2)], Commit: 0, ReadRound: 0));
         one.Flushes();
-        var said = one.Hears(new Message.Append(Four, Self, 2, new LogPosition(1, 2), [], Commit: 1, ReadRound: 0));
-        Assert.That(said.Single(), Is.InstanceOf<Message.AppendReply>());
+        var sent = one.Hears(new Message.Append(Four, Self, 2, new LogPosition(1, 2), [], Commit: 1, ReadRound: 0));
+        Assert.That(sent.Single(), Is.InstanceOf<Message.AppendReply>());
         Assert.That((one.Core.Leader, one.Core.CommitIndex), Is.EqualTo((Four, 1UL)));
     }
 
@@ -212,7 +211,7 @@ internal sealed class MembershipRuleTests
     }
 
     [Test]
-    public void A_member_whose_removal_is_committed_does_not_stand()
+    public void A_member_whose_removal_is_committed_does_not_campaign()
     {
         var one = new One(new HardState(1, MemberId.None));
         one.Hears(Append(1, default, 1, Entry(1, 1, Voters(1, 2, 3).Remove(Self))));
@@ -222,7 +221,7 @@ internal sealed class MembershipRuleTests
     }
 
     [Test]
-    public void A_host_without_a_membership_takes_what_a_leader_sends_and_stands_for_nothing()
+    public void A_host_without_a_membership_accepts_appends_and_does_not_campaign()
     {
         var one = new One(membership: new Membership { Incarnation = 7 });
         Assert.That(one.Ticks(5 * CoreGroup.ElectionTicks), Is.Empty);

@@ -4,11 +4,11 @@ using static Orchestrator.Tests.Support.Raft.Algorithm.One;
 
 namespace Orchestrator.Tests.Unit.Raft.Algorithm;
 
-/// <summary>The rules of snapshots at their receiver and their sender, one by one.</summary>
+/// <summary>Snapshot transfer rules for the receiver and the sender.</summary>
 public sealed class SnapshotRuleTests
 {
-    /// <summary>A leader with entries 1 to 4, of which member 3 has the first, and a snapshot of all.</summary>
-    /// <param name="silent">ticks since member 3 was heard of</param>
+    /// <summary>A leader with entries 1 to 4 and a snapshot that covers them. Member 3 has only entry 1.</summary>
+    /// <param name="silent">Ticks since the last message from member 3.</param>
     private static One LeaderWithSnapshot(int silent)
     {
         var one = new One().Leads();
@@ -31,59 +31,59 @@ public sealed class SnapshotRuleTests
     private static readonly LogPosition Place = new(5, 1);
 
     [Test]
-    public void A_piece_is_asked_for_when_the_one_before_is_durable()
+    public void The_next_chunk_is_requested_when_the_previous_one_is_durable()
     {
         var one = Follower();
-        Assert.That(one.Hears(Piece(0, 4, total: 8)), Is.Empty);
+        Assert.That(one.Hears(Chunk(0, 4, total: 8)), Is.Empty);
         Assert.That(one.Flushes(), Is.EqualTo(new[] { Reply(Place, 4) }));
     }
 
     [Test]
-    public void A_piece_that_does_not_join_is_answered_with_where_to_go_on()
+    public void An_out_of_order_chunk_is_answered_with_the_expected_offset()
     {
         var one = Follower();
-        Assert.That(one.Hears(Piece(4, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 0) }));
-        one.Hears(Piece(0, 4, total: 8));
+        Assert.That(one.Hears(Chunk(4, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 0) }));
+        one.Hears(Chunk(0, 4, total: 8));
         one.Flushes();
-        Assert.That(one.Hears(Piece(0, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 4) }), "doubled");
-        Assert.That(one.Hears(Piece(6, 2, total: 8)), Is.EqualTo(new[] { Reply(Place, 4) }));
+        Assert.That(one.Hears(Chunk(0, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 4) }), "doubled");
+        Assert.That(one.Hears(Chunk(6, 2, total: 8)), Is.EqualTo(new[] { Reply(Place, 4) }));
     }
 
     [Test]
-    public void A_receiver_that_restarts_goes_on_behind_what_is_there()
+    public void A_restarted_receiver_resumes_after_the_received_bytes()
     {
         var one = Follower(new ReceivedPart(Place, 4, 8));
-        Assert.That(one.Hears(Piece(0, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 4) }), "of another leader");
-        one.Hears(Piece(4, 4, total: 8));
+        Assert.That(one.Hears(Chunk(0, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 4) }), "of another leader");
+        one.Hears(Chunk(4, 4, total: 8));
         Assert.That(one.Flushes(), Is.EqualTo(new[] { Reply(Place, 8) with { Installed = true } }));
     }
 
     [Test]
-    public void A_receiver_that_restarts_with_the_whole_needs_no_byte_more()
+    public void A_restarted_receiver_with_the_complete_snapshot_needs_no_more_data()
     {
         var one = Follower(new ReceivedPart(Place, 8, 8));
-        Assert.That(one.Hears(Piece(0, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 8) }));
-        one.Hears(Piece(8, 0, total: 8));
+        Assert.That(one.Hears(Chunk(0, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 8) }));
+        one.Hears(Chunk(8, 0, total: 8));
         Assert.That(one.Flushes(), Is.EqualTo(new[] { Reply(Place, 8) with { Installed = true } }));
     }
 
     [Test]
-    public void What_is_there_of_a_snapshot_with_other_bytes_or_of_another_place_is_not_gone_on_with()
+    public void A_partial_snapshot_with_another_size_or_position_is_not_resumed()
     {
         foreach (var part in new[] { new ReceivedPart(Place, 4, 9), new ReceivedPart(new LogPosition(4, 1), 4, 8) })
         {
             var one = Follower(part);
-            Assert.That(one.Hears(Piece(4, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 0) }));
-            one.Hears(Piece(0, 4, total: 8));
+            Assert.That(one.Hears(Chunk(4, 4, total: 8)), Is.EqualTo(new[] { Reply(Place, 0) }));
+            one.Hears(Chunk(0, 4, total: 8));
             Assert.That(one.Flushes(), Is.EqualTo(new[] { Reply(Place, 4) }));
         }
     }
 
     [Test]
-    public void The_last_piece_replaces_log_and_membership()
+    public void The_last_chunk_replaces_log_and_membership()
     {
         var one = Follower(Entry(1, 1), Entry(2, 1));
-        one.Hears(Piece(0, 8, total: 8));
+        one.Hears(Chunk(0, 8, total: 8));
         Assert.That((one.Pending!.Installs, one.Pending.Entries.Length), Is.EqualTo((true, 0)));
         Assert.That(one.Flushes(), Is.EqualTo(new[] { Reply(Place, 8) with { Installed = true } }));
         Assert.That(
@@ -92,10 +92,10 @@ public sealed class SnapshotRuleTests
     }
 
     [Test]
-    public void Appends_wait_for_a_snapshot_that_is_being_put_in_place_but_count_as_heartbeats()
+    public void Appends_during_snapshot_installation_count_only_as_heartbeats()
     {
         var one = Follower();
-        one.Hears(Piece(0, 8, total: 8));
+        one.Hears(Chunk(0, 8, total: 8));
         var said = (Message.AppendReply)one.Hears(Append(1, new LogPosition(5, 1), 6, Entry(6, 1))).Single();
         Assert.That((said.Accepted, said.Match, one.Core.CommitIndex), Is.EqualTo((true, default(LogPosition), 0UL)));
         one.Flushes();
@@ -105,7 +105,7 @@ public sealed class SnapshotRuleTests
     }
 
     [Test]
-    public void What_a_living_member_still_lacks_stays_in_the_log()
+    public void Entries_that_a_live_member_lacks_are_not_compacted()
     {
         var one = LeaderWithSnapshot(silent: 0);
         one.Core.PeerLost(Three);
@@ -114,7 +114,7 @@ public sealed class SnapshotRuleTests
     }
 
     [Test]
-    public void Nothing_stays_in_the_log_for_a_silent_member()
+    public void No_entries_are_kept_for_an_unresponsive_member()
     {
         var one = LeaderWithSnapshot(silent: CoreGroup.ElectionTicks);
         one.Core.PeerLost(Three);
@@ -122,7 +122,7 @@ public sealed class SnapshotRuleTests
     }
 
     [Test]
-    public void A_snapshot_waits_until_what_was_handed_out_is_applied()
+    public void Snapshot_installation_waits_until_committed_entries_are_applied()
     {
         var core = new RaftCore(
             new RaftOptions { Self = Self, Seed = 1, ElectionTicks = 10 },
@@ -132,37 +132,37 @@ public sealed class SnapshotRuleTests
             });
         core.Step(Append(1, new LogPosition(1, 1), 1));
         Assert.That(core.TakeReady().Committed, Has.Length.EqualTo(1));
-        core.Step(Piece(0, 8, total: 8));
+        core.Step(Chunk(0, 8, total: 8));
         Assert.That(core.TakeReady().Flush, Is.Null);
         core.Applied(1);
         Assert.That(core.TakeReady().Flush!.Installs, Is.True);
     }
 
     [Test]
-    public void A_snapshot_of_what_is_there_is_not_taken()
+    public void A_snapshot_that_the_log_already_covers_is_skipped()
     {
         var one = Follower(Entry(1, 1), Entry(2, 1), Entry(3, 1), Entry(4, 1), Entry(5, 1), Entry(6, 1));
-        Assert.That(one.Hears(Piece(0, 8, total: 8)), Is.EqualTo(new[] { Reply(Place, 0) with { Installed = true } }));
+        Assert.That(one.Hears(Chunk(0, 8, total: 8)), Is.EqualTo(new[] { Reply(Place, 0) with { Installed = true } }));
         Assert.That((one.Core.CommitIndex, one.Core.LastPosition.Index), Is.EqualTo((5UL, 6UL)));
         one.Hears(Append(1, new LogPosition(6, 1), 6));
         Assert.That(
-            one.Hears(Piece(0, 8, total: 8)),
+            one.Hears(Chunk(0, 8, total: 8)),
             Is.EqualTo(new[] { Reply(new LogPosition(6, 1), 0) with { Installed = true } }), "older than the commit");
     }
 
     [Test]
-    public void Pieces_that_make_no_sense_have_no_effect()
+    public void Invalid_chunks_are_ignored()
     {
         var one = Follower();
-        Assert.That(one.Hears(Piece(-1, 4, total: 8)), Is.Empty);
-        Assert.That(one.Hears(Piece(6, 4, total: 8)), Is.Empty);
-        Assert.That(one.Hears(Piece(0, 0, total: 8)), Is.Empty);
-        Assert.That(one.Hears(Piece(0, 4, total: 8) with { Position = new LogPosition(5, 9) }), Is.Empty);
+        Assert.That(one.Hears(Chunk(-1, 4, total: 8)), Is.Empty);
+        Assert.That(one.Hears(Chunk(6, 4, total: 8)), Is.Empty);
+        Assert.That(one.Hears(Chunk(0, 0, total: 8)), Is.Empty);
+        Assert.That(one.Hears(Chunk(0, 4, total: 8) with { Position = new LogPosition(5, 9) }), Is.Empty);
         Assert.That(one.Pending, Is.Null);
     }
 
     [Test]
-    public void Entries_that_a_member_needs_behind_its_snapshot_are_kept_while_it_gets_that()
+    public void Entries_after_a_snapshot_are_kept_during_its_transfer()
     {
         var group = new CoreGroup(3);
         group.Elect(1);
@@ -196,7 +196,7 @@ public sealed class SnapshotRuleTests
         return one;
     }
 
-    private static Message.SnapshotChunk Piece(long offset, int bytes, long total) =>
+    private static Message.SnapshotChunk Chunk(long offset, int bytes, long total) =>
         new(Two, Self, 1, Place, offset, total, new byte[bytes]) { Membership = Voters(1, 2, 3, 4) };
 
     private static Message.SnapshotReply Reply(LogPosition position, long next) =>

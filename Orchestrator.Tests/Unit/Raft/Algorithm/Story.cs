@@ -6,8 +6,8 @@ using Orchestrator.Tests.Support.Raft.Algorithm;
 namespace Orchestrator.Tests.Unit.Raft.Algorithm;
 
 /// <summary>
-/// Plays a story: lines that begin with <c>#</c> are prose, with <c>&gt;</c> commands; what the members then do is
-/// written below each command. Everything else in the text was written by an earlier run.
+/// Runs a scripted Raft scenario. Lines that start with <c>#</c> are comments, and lines with <c>&gt;</c> are commands.
+/// The members' trace is written below each command. All other input lines are output of an earlier run.
 /// </summary>
 internal sealed class Story
 {
@@ -34,7 +34,7 @@ internal sealed class Story
         var numbers = words[1..].Select(word => ulong.TryParse(word, CultureInfo.InvariantCulture, out var n) ? n : 0)
             .Append(0UL).Append(0UL).ToArray();
         if (!MoveTime(words[0], numbers) && !MoveMessages(words[0], numbers, words.Length > 1)
-            && !AskMember(words, numbers[0], numbers[1]) && !ChangeMembers(words[0], numbers[0], numbers[1]))
+            && !RunMemberCommand(words, numbers[0], numbers[1]) && !ChangeMembers(words[0], numbers[0], numbers[1]))
             throw new FormatException($"not a command: {line}");
     }
 
@@ -62,14 +62,14 @@ internal sealed class Story
         return true;
     }
 
-    private bool MoveMessages(string command, ulong[] numbers, bool some)
+    private bool MoveMessages(string command, ulong[] numbers, bool filtered)
     {
-        bool IsMeant(Message message) => !some || ((numbers[0] == 0 || message.From.Value == numbers[0])
+        bool Matches(Message message) => !filtered || ((numbers[0] == 0 || message.From.Value == numbers[0])
             && (numbers[1] == 0 || message.To.Value == numbers[1]));
         switch (command)
         {
-            case "deliver": _group.Deliver(IsMeant); break;
-            case "drop": _group.Drop(IsMeant); break;
+            case "deliver": _group.Deliver(Matches); break;
+            case "drop": _group.Drop(Matches); break;
             case "settle": _group.Settle(); break;
             case "cut": _group.Cut(numbers[0], numbers[1]); break;
             case "isolate": _group.Isolate(numbers[0]); break;
@@ -79,7 +79,7 @@ internal sealed class Story
         return true;
     }
 
-    private bool AskMember(string[] words, ulong id, ulong other)
+    private bool RunMemberCommand(string[] words, ulong id, ulong other)
     {
         switch (words[0])
         {

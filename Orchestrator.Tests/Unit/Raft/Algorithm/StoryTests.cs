@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Raft.Algorithm;
 
-/// <summary>Every story in <c>Testdata/raft</c>, to the letter. <c>REWRITE=1</c> writes them anew, to be reviewed.</summary>
+/// <summary>Golden tests for the scenarios in <c>Testdata/raft</c>. <c>REWRITE=1</c> regenerates them.</summary>
 public sealed class StoryTests
 {
     private const string Folder = "raft";

@@ -4,29 +4,28 @@ using static Orchestrator.Tests.Support.Raft.Algorithm.One;
 
 namespace Orchestrator.Tests.Unit.Raft.Algorithm;
 
-/// <summary>The rules of elections, one by one.</summary>
 public sealed class VotingRuleTests
 {
     [Test]
-    public void A_vote_leaves_only_when_it_is_durable()
+    public void A_vote_is_sent_only_when_it_is_durable()
     {
         var one = new One();
-        Assert.That(one.Hears(AskOf(Two, term: 1)), Is.Empty);
+        Assert.That(one.Hears(VoteOf(Two, term: 1)), Is.Empty);
         Assert.That(one.Pending!.HardState, Is.EqualTo(new HardState(1, Two)));
         Assert.That(one.Flushes(), Is.EqualTo(new[] { new Message.VoteReply(Self, Two, 1, Granted: true) }));
     }
 
     [Test]
-    public void Nobody_can_use_up_the_terms_with_one_message_and_who_is_far_behind_follows_in_steps()
+    public void One_message_advances_the_term_by_a_bounded_step()
     {
         var one = new One();
-        one.Hears(AskOf(Two, ulong.MaxValue));
+        one.Hears(VoteOf(Two, ulong.MaxValue));
         Assert.That((one.Core.Term, one.Pending!.HardState), Is.EqualTo(((ulong)uint.MaxValue, new HardState(uint.MaxValue, MemberId.None))));
         one.Flushes();
         var far = (2UL * uint.MaxValue) + 1;
-        one.Hears(AskOf(Two, far));
+        one.Hears(VoteOf(Two, far));
         one.Flushes();
-        one.Hears(AskOf(Two, far));
+        one.Hears(VoteOf(Two, far));
         Assert.That(one.Flushes(), Is.EqualTo(new[] { new Message.VoteReply(Self, Two, far, Granted: true) }));
     }
 
@@ -34,17 +33,17 @@ public sealed class VotingRuleTests
     public void A_member_votes_once_in_a_term()
     {
         var one = new One();
-        one.Hears(AskOf(Two, term: 1));
+        one.Hears(VoteOf(Two, term: 1));
         one.Flushes();
-        Assert.That(Granted(one.Hears(AskOf(Three, term: 1))), Is.False);
-        Assert.That(Granted(one.Hears(AskOf(Two, term: 1))), Is.True);
+        Assert.That(Granted(one.Hears(VoteOf(Three, term: 1))), Is.False);
+        Assert.That(Granted(one.Hears(VoteOf(Two, term: 1))), Is.True);
     }
 
     [Test]
     public void A_restart_does_not_forget_the_vote()
     {
         var one = new One(new HardState(1, Two));
-        Assert.That(Granted(one.Hears(AskOf(Three, term: 1))), Is.False);
+        Assert.That(Granted(one.Hears(VoteOf(Three, term: 1))), Is.False);
     }
 
     [TestCase(2UL, 1UL, false)]
@@ -62,8 +61,8 @@ public sealed class VotingRuleTests
     public void A_vote_of_a_term_that_is_over_is_not_sent()
     {
         var one = new One();
-        one.Hears(AskOf(Two, term: 1));
-        one.Hears(AskOf(Three, term: 2));
+        one.Hears(VoteOf(Two, term: 1));
+        one.Hears(VoteOf(Three, term: 2));
         Assert.That(one.Flushes(), Is.Empty);
         Assert.That(one.Flushes(), Is.EqualTo(new[] { new Message.VoteReply(Self, Three, 2, Granted: true) }));
     }
@@ -82,7 +81,7 @@ public sealed class VotingRuleTests
     }
 
     [Test]
-    public void A_pre_vote_binds_nobody_and_is_not_written()
+    public void A_pre_vote_is_not_binding_and_is_not_persisted()
     {
         var one = new One();
         foreach (var candidate in new[] { Two, Three })
@@ -91,18 +90,18 @@ public sealed class VotingRuleTests
     }
 
     [Test]
-    public void Who_hears_a_leader_supports_nobody_else_and_keeps_its_term()
+    public void A_follower_with_a_live_leader_grants_no_vote_and_keeps_its_term()
     {
         var one = new One();
         one.Hears(Append(1, default));
         one.Flushes();
         Assert.That(Granted(one.Hears(new Message.PreVote(Three, Self, 2, default))), Is.False);
-        Assert.That(one.Hears(AskOf(Three, term: 7)), Is.Empty);
+        Assert.That(one.Hears(VoteOf(Three, term: 7)), Is.Empty);
         Assert.That(one.Core.Term, Is.EqualTo(1));
     }
 
     [Test]
-    public void A_transfer_is_supported_though_the_leader_was_heard()
+    public void A_transfer_vote_is_granted_despite_a_live_leader()
     {
         var one = new One();
         one.Hears(Append(1, default));
@@ -112,7 +111,7 @@ public sealed class VotingRuleTests
     }
 
     [Test]
-    public void A_refused_pre_vote_tells_the_newer_term()
+    public void A_rejected_pre_vote_reports_the_newer_term()
     {
         var one = new One(new HardState(8, MemberId.None));
         var reply = one.Hears(new Message.PreVote(Two, Self, 4, default)).Single();
@@ -146,7 +145,7 @@ public sealed class VotingRuleTests
     }
 
     [Test]
-    public void A_refused_vote_does_not_put_off_the_own_election()
+    public void A_rejected_vote_does_not_reset_the_election_timer()
     {
         var one = new One(new HardState(1, Two), [Entry(1, 1)]);
         for (var tick = 0; tick < 2 * CoreGroup.ElectionTicks && one.Core.Role == RaftRole.Follower; tick++)
@@ -158,7 +157,7 @@ public sealed class VotingRuleTests
     }
 
     [Test]
-    public void Even_a_refused_append_of_the_leader_puts_off_the_own_election()
+    public void A_rejected_append_from_the_leader_resets_the_election_timer()
     {
         var one = new One(new HardState(1, MemberId.None));
         for (var tick = 0; tick < 5 * CoreGroup.ElectionTicks; tick++)
@@ -170,7 +169,7 @@ public sealed class VotingRuleTests
     }
 
     [Test]
-    public void Timeouts_are_random_between_one_and_two_times_the_least()
+    public void Election_timeouts_are_random_between_one_and_two_times_the_minimum()
     {
         var one = new One(new HardState(1, MemberId.None));
         var waits = new HashSet<int>();
@@ -196,24 +195,24 @@ public sealed class VotingRuleTests
     public void A_removed_member_gets_no_vote_and_no_answer()
     {
         var one = new One(membership: Voters(1, 2, 3).Remove(Three));
-        Assert.That(one.Hears(AskOf(Three, term: 9)), Is.Empty);
+        Assert.That(one.Hears(VoteOf(Three, term: 9)), Is.Empty);
         Assert.That((one.Core.Term, one.Pending), Is.EqualTo((0UL, (Flush?)null)));
     }
 
     [Test]
-    public void A_member_whose_disk_hangs_does_not_stand()
+    public void A_member_whose_disk_hangs_does_not_campaign()
     {
         var one = new One();
-        one.Hears(AskOf(Two, term: 1));
+        one.Hears(VoteOf(Two, term: 1));
         Assert.That(one.Ticks(10 * CoreGroup.ElectionTicks).OfType<Message.PreVote>(), Is.Empty);
         one.Flushes();
         Assert.That(one.Ticks(2 * CoreGroup.ElectionTicks).OfType<Message.PreVote>(), Is.Not.Empty);
     }
 
-    private static Message.Vote AskOf(MemberId candidate, ulong term) =>
+    private static Message.Vote VoteOf(MemberId candidate, ulong term) =>
         new(candidate, Self, term, default, IsTransfer: false);
 
-    private static bool Granted(Message[] said) => said.Single() switch
+    private static bool Granted(Message[] sent) => sent.Single() switch
     {
         Message.VoteReply reply => reply.Granted,
         Message.PreVoteReply reply => reply.Granted,

@@ -3,14 +3,14 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>What a crash leaves is cut; everything else is refused.</summary>
+/// <summary>A torn tail left by a crash is truncated. Any other corruption is rejected.</summary>
 public sealed class DamageTests
 {
     private const int Record = RecordFormat.Overhead + RecordCipher.Overhead + 5;
 
     [Test]
-    public void A_tail_torn_at_any_byte_of_the_last_record_is_cut_and_the_log_goes_on([Range(0, Record - 1)] int kept) =>
-        CutsTheThirdAndGoesOn(bytes => bytes[..(Offset(2) + kept)]);
+    public void A_tail_torn_at_any_byte_is_truncated_and_appends_continue([Range(0, Record - 1)] int kept) =>
+        AssertThirdIsTruncated(bytes => bytes[..(Offset(2) + kept)]);
 
     [Test]
     public void A_flipped_bit_anywhere_in_the_segment_is_refused_and_changes_nothing()
@@ -67,11 +67,11 @@ public sealed class DamageTests
     }
 
     [Test]
-    public void A_tail_torn_at_any_byte_is_cut_also_when_room_was_made_behind_it([Range(0, Record - 1)] int kept) =>
-        CutsTheThirdAndGoesOn(bytes => Zeroed(bytes, Offset(2) + kept, Offset(3)));
+    public void A_torn_tail_before_preallocated_space_is_truncated([Range(0, Record - 1)] int kept) =>
+        AssertThirdIsTruncated(bytes => Zeroed(bytes, Offset(2) + kept, Offset(3)));
 
     [Test]
-    public void What_no_crash_puts_into_the_room_behind_the_last_record_is_refused()
+    public void Garbage_in_the_preallocated_space_is_rejected()
     {
         using var bench = ThreeRecords();
         LogBench.Change(bench.Segment(1), bytes => Flipped(bytes, Offset(3) + 100));
@@ -79,7 +79,7 @@ public sealed class DamageTests
     }
 
     [Test]
-    public void Room_behind_the_records_of_a_full_segment_is_its_end()
+    public void Zeros_after_the_records_of_a_full_segment_are_ignored()
     {
         using var bench = new LogBench { SegmentBytes = 1 };
         bench.Write(["first"], ["second"]);
@@ -137,7 +137,7 @@ public sealed class DamageTests
         Assert.That(refusal.Message, Does.Contain("version 7").And.Contains("up to 2"));
     }
 
-    private static void CutsTheThirdAndGoesOn(Func<byte[], byte[]> tear)
+    private static void AssertThirdIsTruncated(Func<byte[], byte[]> tear)
     {
         using var bench = ThreeRecords();
         LogBench.Change(bench.Segment(1), tear);

@@ -1,9 +1,9 @@
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>What disks do to files.</summary>
+/// <summary>Corrupts files.</summary>
 internal static class Damages
 {
-    /// <summary>Flips one bit in each byte of the file in turn and calls; the file is as before at the end.</summary>
+    /// <summary>For each byte: flips one bit, runs the check and restores the file.</summary>
     public static void EachByte(string path, Action<int> check)
     {
         var intact = File.ReadAllBytes(path);

@@ -5,7 +5,7 @@ namespace Orchestrator.Tests.Unit.Raft.Log;
 
 public sealed class DiskQueueTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     [Test]
     public async Task Work_runs_one_after_the_other_in_the_order_it_came()
@@ -20,40 +20,40 @@ public sealed class DiskQueueTests
                 most = Math.Max(most, Interlocked.Increment(ref running));
                 order.Enqueue(number);
                 Interlocked.Decrement(ref running);
-            }))).WaitAsync(Patience);
+            }))).WaitAsync(Timeout);
         }
         Assert.That(order, Is.EqualTo(Enumerable.Range(0, 300)));
         Assert.That(most, Is.EqualTo(1));
     }
 
     [Test]
-    public async Task An_exception_is_that_of_its_work_and_the_next_runs()
+    public async Task An_exception_fails_only_its_own_work_item()
     {
         await using var queue = new DiskQueue();
         var failed = queue.RunAsync(() => throw new LogException(LogFailure.InputOutput, "broken"));
         var ran = false;
-        await queue.RunAsync(() => ran = true).WaitAsync(Patience);
+        await queue.RunAsync(() => ran = true).WaitAsync(Timeout);
         Assert.That(ran);
         Assert.That(async () => await failed, Throws.TypeOf<LogException>().With.Message.EqualTo("broken"));
     }
 
     [Test]
-    public async Task An_end_waits_for_the_work_that_was_given_and_takes_no_more()
+    public async Task Dispose_drains_the_queue_and_rejects_new_work()
     {
         var queue = new DiskQueue();
         using var disk = new ManualResetEventSlim();
-        var work = new[] { queue.RunAsync(() => disk.Wait(Patience)), queue.RunAsync(() => { }) };
+        var work = new[] { queue.RunAsync(() => disk.Wait(Timeout)), queue.RunAsync(() => { }) };
         var end = queue.DisposeAsync();
         Assert.That(() => queue.RunAsync(() => { }), Throws.TypeOf<ObjectDisposedException>());
         Assert.That((end.IsCompleted, work[1].IsCompleted), Is.EqualTo((false, false)));
         disk.Set();
-        await end.AsTask().WaitAsync(Patience);
+        await end.AsTask().WaitAsync(Timeout);
         Assert.That(work.All(each => each.IsCompletedSuccessfully));
-        await queue.DisposeAsync().AsTask().WaitAsync(Patience);
+        await queue.DisposeAsync().AsTask().WaitAsync(Timeout);
     }
 
     [Test]
-    public async Task More_than_a_few_wait_for_the_disk_before_they_are_taken()
+    public async Task A_full_queue_blocks_the_producer()
     {
         await using var queue = new DiskQueue();
         using var disk = new ManualResetEventSlim();
@@ -61,11 +61,11 @@ public sealed class DiskQueueTests
         var first = queue.RunAsync(() =>
         {
             started.Set();
-            disk.Wait(Patience);
+            disk.Wait(Timeout);
         });
-        Assert.That(started.Wait(Patience));
+        Assert.That(started.Wait(Timeout));
         var taken = 0;
-        var giver = Task.Factory.StartNew(() =>
+        var producer = Task.Factory.StartNew(() =>
         {
             for (var i = 0; i < 20; i++)
             {
@@ -74,8 +74,8 @@ public sealed class DiskQueueTests
             }
         }, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         await Eventually.True("a full queue", () => Volatile.Read(ref taken) == 8);
-        Assert.That((giver.IsCompleted, first.IsCompleted), Is.EqualTo((false, false)));
+        Assert.That((producer.IsCompleted, first.IsCompleted), Is.EqualTo((false, false)));
         disk.Set();
-        await giver.WaitAsync(Patience);
+        await producer.WaitAsync(Timeout);
     }
 }

@@ -42,7 +42,7 @@ public sealed class DurableLogTests
     }
 
     [Test]
-    public void Segments_under_a_snapshot_go_and_those_above_it_stay()
+    public void Only_segments_covered_by_a_snapshot_are_removed()
     {
         using var bench = new LogBench { SegmentBytes = 1 };
         bench.Write(["a"], ["b"], ["c"], ["d"]);
@@ -58,7 +58,7 @@ public sealed class DurableLogTests
     }
 
     [Test]
-    public void A_log_that_begins_behind_the_snapshot_is_refused()
+    public void A_gap_between_snapshot_and_log_is_rejected()
     {
         using var bench = new LogBench { SegmentBytes = 1 };
         bench.Write(["a"], ["b"], ["c"]);
@@ -78,7 +78,7 @@ public sealed class DurableLogTests
     }
 
     [Test]
-    public void A_snapshot_newer_than_the_log_starts_the_log_anew_behind_it()
+    public void A_snapshot_newer_than_the_log_restarts_the_log_after_it()
     {
         using var bench = new LogBench();
         bench.Write(["a"], ["b"]);
@@ -124,7 +124,7 @@ public sealed class DurableLogTests
     }
 
     [Test]
-    public void A_cut_leaves_no_byte_of_what_was_cut()
+    public void Truncation_leaves_no_bytes_of_the_removed_entries()
     {
         using var bench = new LogBench();
         bench.Write(["a"], [new string('b', 5000)]);
@@ -136,7 +136,7 @@ public sealed class DurableLogTests
     }
 
     [Test]
-    public void A_cut_below_what_is_kept_is_an_error_of_the_caller()
+    public void Truncation_below_the_first_index_violates_an_invariant()
     {
         using var bench = new LogBench { SegmentBytes = 1 };
         bench.Write(["a"], ["b"], ["c"]);
@@ -147,7 +147,7 @@ public sealed class DurableLogTests
     }
 
     [Test]
-    public void A_snapshot_of_another_term_than_the_log_has_there_drops_the_log()
+    public void A_snapshot_with_a_conflicting_term_drops_the_log()
     {
         using var bench = new LogBench();
         bench.Write(["a"], ["b"], ["c"]);
@@ -161,7 +161,7 @@ public sealed class DurableLogTests
     }
 
     [Test]
-    public void A_log_that_failed_once_takes_nothing_more()
+    public void A_failed_log_rejects_further_appends()
     {
         var disk = new FaultyDisk();
         using var bench = new LogBench { Disk = disk };

@@ -4,7 +4,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>What lies on the disk cannot be read without the keys, nor changed unnoticed.</summary>
+/// <summary>Encryption at rest: files cannot be read without the keys, and tampering is detected.</summary>
 public sealed class EncryptionTests
 {
     private const string Secret = "the password of the registry";
@@ -25,7 +25,7 @@ public sealed class EncryptionTests
     private string Keys => Path.Combine(_directory.Path, DataFiles.Keys);
 
     [Test]
-    public void No_file_shows_what_was_written()
+    public void No_file_contains_plaintext()
     {
         var secret = Encoding.UTF8.GetBytes(Secret);
         using (var bench = StorageBench.Open(_options))
@@ -163,7 +163,7 @@ public sealed class EncryptionTests
         Assert.That(Directory.GetFiles(_directory.Path).ToDictionary(path => path, File.ReadAllBytes), Is.EqualTo(before));
     }
 
-    /// <summary>Flips a bit of the first record and makes both checksums fit.</summary>
+    /// <summary>Flips a bit of the first record and recomputes both checksums.</summary>
     private static byte[] Forged(byte[] segment, int record, int at)
     {
         var bytes = (byte[])segment.Clone();

@@ -5,7 +5,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>Writes files as format 1 had them, byte by byte from its description.</summary>
+/// <summary>Writes files in format version 1, byte by byte from its specification.</summary>
 internal static class FirstFormat
 {
     public static void WriteHardState(string directory, string node, ulong term)

@@ -4,7 +4,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>A single manager's directory of the previous version becomes a member's.</summary>
+/// <summary>Upgrade of a single manager's format 1 data directory to that of a Raft member.</summary>
 public sealed class FirstFormatTests
 {
     private TemporaryDirectory _directory = null!;
@@ -24,7 +24,7 @@ public sealed class FirstFormatTests
     public void TearDown() => _directory.Dispose();
 
     [Test]
-    public void Its_commands_vote_and_snapshot_are_taken_over_with_the_members_that_the_caller_names()
+    public void The_upgrade_keeps_commands_vote_and_snapshot_and_uses_the_given_membership()
     {
         FirstFormat.WriteSnapshot(_directory.Path, new LogPosition(2, 1), "two"u8.ToArray());
         FirstFormat.WriteSnapshot(_directory.Path, new LogPosition(3, 1), "three"u8.ToArray());
@@ -41,7 +41,7 @@ public sealed class FirstFormatTests
     }
 
     [Test]
-    public void It_goes_on_encrypted_in_a_new_segment()
+    public void An_upgraded_log_continues_in_a_new_encrypted_segment()
     {
         using (var bench = StorageBench.Open(_options))
             bench.Append(6, 2, "f");
@@ -51,7 +51,7 @@ public sealed class FirstFormatTests
     }
 
     [Test]
-    public void Its_segments_can_be_cut([Range(1, 5)] int cut)
+    public void Format_1_segments_can_be_truncated([Range(1, 5)] int cut)
     {
         using (var bench = StorageBench.Open(_options))
             bench.Append((ulong)cut, 2, "x", "y");

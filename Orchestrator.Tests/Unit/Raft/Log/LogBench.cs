@@ -5,7 +5,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>A log in a temporary directory, and what was read from it.</summary>
+/// <summary>A log in a temporary directory, and the entries replayed from it.</summary>
 internal sealed class LogBench : IDisposable
 {
     private readonly TemporaryDirectory _directory = TemporaryDirectory.InMemory();
@@ -18,7 +18,7 @@ internal sealed class LogBench : IDisposable
 
     public ILogDisk Disk { get; init; } = new PosixDisk();
 
-    /// <summary>Read anew each time, as a start does.</summary>
+    /// <summary>Reloads the keys on each access, as a startup does.</summary>
     public LogHome Home => new()
     {
         Directory = Path,

@@ -4,7 +4,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>Snapshots: written, damaged, sent in pieces, received in pieces, made from outside.</summary>
+/// <summary>Snapshot files: writing, corruption, chunked transfer, and creating a directory from one.</summary>
 public sealed class SnapshotTests
 {
     private static readonly LogPosition Sent = new(20, 6);
@@ -89,7 +89,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void A_snapshot_with_any_flipped_bit_or_any_shorter_length_gives_way_to_the_one_before()
+    public void A_corrupt_or_truncated_snapshot_falls_back_to_the_previous_one()
     {
         using (var bench = StorageBench.Open(_options))
         {
@@ -102,9 +102,9 @@ public sealed class SnapshotTests
         for (var at = 0; at < intact.Length; at++)
         {
             Damages.Flip(path, at);
-            GivesWay(path, $"flipped byte {at}");
+            AssertFallsBack(path, $"flipped byte {at}");
             File.WriteAllBytes(path, intact[..at]);
-            GivesWay(path, $"cut at {at}");
+            AssertFallsBack(path, $"cut at {at}");
             File.WriteAllBytes(path, intact);
         }
     }
@@ -129,7 +129,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void Pieces_of_any_size_make_the_snapshot_at_the_receiver([Values(1000, 65_536, 100_000)] int size)
+    public void The_receiver_reassembles_chunks_of_any_size([Values(1000, 65_536, 100_000)] int size)
     {
         var state = StorageBench.Bytes(200_000);
         using var sender = StorageBench.Open(_options with { Directory = _directory.Child("sender") });
@@ -157,7 +157,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void What_was_received_is_known_after_a_crash_at_any_operation_and_goes_on([Range(1, 4)] int seed)
+    public void A_snapshot_transfer_resumes_after_a_crash_at_any_operation([Range(1, 4)] int seed)
     {
         var chunks = StorageBench.Chunks(Sent, StorageBench.Bytes(5000), 1000);
         for (var (operations, isOver) = (0, false); !isOver; operations++)
@@ -168,18 +168,18 @@ public sealed class SnapshotTests
             isOver = Receive(_options with { Directory = source }, disk, chunks, out var durable);
             disk.Crash(target);
             using var bench = StorageBench.Open(_options with { Directory = target });
-            var isInPlace = bench.State.Snapshot == Sent;
+            var isInstalled = bench.State.Snapshot == Sent;
             var received = bench.Storage.ReceivedSoFar(Sent);
-            Assert.That(isInPlace || received >= durable, $"{received} of {durable} bytes after {operations} operations");
+            Assert.That(isInstalled || received >= durable, $"{received} of {durable} bytes after {operations} operations");
             Assert.That(bench.State.Received.Bytes, Is.EqualTo(received), "the core goes on there");
             Assert.That(received % 1000 == 0 || received == chunks[^1].Total, $"{received} is not between two pieces");
-            if (!isInPlace)
+            if (!isInstalled)
                 Assert.That(Finish(bench, chunks, received).State.Length, Is.EqualTo(5000));
         }
     }
 
     [Test]
-    public void The_whole_that_was_there_before_a_crash_is_put_in_place_by_an_empty_last_piece()
+    public void An_empty_last_chunk_installs_a_snapshot_fully_received_before_a_crash()
     {
         var chunks = StorageBench.Chunks(Sent, StorageBench.Bytes(5000), 1000);
         using (var bench = StorageBench.Open(_options))
@@ -193,7 +193,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void A_newer_snapshot_or_a_new_beginning_drops_what_was_received()
+    public void A_newer_snapshot_or_a_restarted_transfer_drops_the_received_chunks()
     {
         using var bench = StorageBench.Open(_options);
         var chunks = StorageBench.Chunks(Sent, StorageBench.Bytes(5000), 1000);
@@ -208,7 +208,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void What_was_received_of_an_older_snapshot_than_the_newest_is_deleted_at_the_next_start()
+    public void An_outdated_partial_snapshot_is_deleted_at_startup()
     {
         using (var bench = StorageBench.Open(_options))
         {
@@ -220,7 +220,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void A_snapshot_that_came_damaged_is_refused_and_asked_for_anew()
+    public void A_snapshot_corrupted_in_transit_is_rejected_and_discarded()
     {
         var chunks = StorageBench.Chunks(Sent, StorageBench.Bytes(5000), 1000);
         var flipped = chunks[2].Bytes.ToArray();
@@ -239,7 +239,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void A_snapshot_that_is_gone_cannot_be_read_and_a_damaged_one_is_said_to_be()
+    public void Reading_a_missing_snapshot_returns_null_and_a_corrupt_one_throws()
     {
         using var bench = StorageBench.Open(_options);
         Assert.That(bench.Storage.ReadChunk(Sent, 0, 100), Is.Null);
@@ -251,7 +251,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void One_that_is_written_again_in_the_place_of_a_damaged_one_can_be_read()
+    public void A_snapshot_that_replaces_a_corrupt_one_can_be_read()
     {
         using var bench = StorageBench.Open(_options);
         bench.WriteSnapshot(Sent.Index, Sent.Term, StorageBench.Bytes(200_000));
@@ -263,7 +263,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void Members_that_get_different_snapshots_get_each_to_its_end_though_newer_ones_replace_them()
+    public void Snapshots_in_transfer_stay_readable_after_newer_ones_replace_them()
     {
         using var bench = StorageBench.Open(_options);
         var positions = new[] { new LogPosition(21, 6), new LogPosition(22, 6), new LogPosition(23, 6) };
@@ -279,7 +279,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void No_more_than_a_few_are_kept_open()
+    public void At_most_four_snapshots_are_kept_open()
     {
         using var bench = StorageBench.Open(_options);
         for (var index = 21UL; index <= 26; index++)
@@ -292,7 +292,7 @@ public sealed class SnapshotTests
     }
 
     [Test]
-    public void A_directory_made_from_a_snapshot_opens_behind_it()
+    public void A_directory_created_from_a_snapshot_continues_after_its_position()
     {
         var snapshot = new StoredSnapshot(Sent, StorageBench.Alone(7), StorageBench.Bytes(100));
         RaftStorage.Create(_options, snapshot, new PosixDisk(), bytes => new Random(1).NextBytes(bytes));
@@ -329,14 +329,14 @@ public sealed class SnapshotTests
 
     private static StoredSnapshot Finish(StorageBench bench, Message.SnapshotChunk[] chunks, long received)
     {
-        // All were there, but not put in place: the last one comes again from the beginning.
+        // If all chunks arrived but the snapshot was not installed, the transfer restarts from the beginning.
         var left = received == chunks[^1].Total ? chunks : [.. chunks.Where(chunk => chunk.Offset >= received)];
         foreach (var chunk in left.SkipLast(1))
             bench.Storage.Save(new Flush { Chunk = chunk });
         return bench.Storage.Save(new Flush { Chunk = left[^1], Installs = true })!;
     }
 
-    private void GivesWay(string path, string how)
+    private void AssertFallsBack(string path, string how)
     {
         using (var bench = StorageBench.Open(_options))
             Assert.That(bench.State.Snapshot.Index, Is.EqualTo(1), how);

@@ -43,7 +43,7 @@ public sealed class StateFilesTests
     }
 
     [Test]
-    public void A_second_holder_of_the_directory_is_told_who_has_it()
+    public void Locking_a_locked_directory_reports_the_owning_process()
     {
         using (DirectoryLock.Acquire(_directory.Path))
         {

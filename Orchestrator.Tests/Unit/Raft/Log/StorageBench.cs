@@ -6,7 +6,7 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>A member's storage, with short words for what tests do to it.</summary>
+/// <summary>A member's storage with test helpers.</summary>
 internal sealed class StorageBench : IDisposable
 {
     private readonly OpenedStorage _opened;
@@ -46,7 +46,7 @@ internal sealed class StorageBench : IDisposable
         Removed = [new MemberId(3)],
     };
 
-    /// <summary>Bytes that no two places share by chance.</summary>
+    /// <summary>Seeded random bytes, so that different ranges do not match by accident.</summary>
     public static byte[] Bytes(int length, int seed = 1)
     {
         var bytes = new byte[length];
@@ -69,7 +69,7 @@ internal sealed class StorageBench : IDisposable
         ];
     }
 
-    /// <summary>One flush of entries from the index on, each with its text.</summary>
+    /// <summary>Appends one entry per text, starting at the given index, in one flush.</summary>
     public void Append(ulong first, ulong term, params string[] texts) => Storage.Save(new Flush
     {
         Entries = [.. texts.Select((text, i) => LogBench.Entry(first + (ulong)i, text, term))],

@@ -5,8 +5,8 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
 /// <summary>
-/// A member's life with cuts, votes, snapshots from the leader and new keys, ended at each operation of the disk in
-/// turn, by a kill or by a power cut.
+/// Runs a scenario of truncations, votes, received snapshots and key rotations. Simulates a kill or power loss at each
+/// disk operation in turn.
 /// </summary>
 public sealed class StorageCrashTests
 {
@@ -37,22 +37,22 @@ public sealed class StorageCrashTests
             var survivors = options with { Directory = _directory.Child($"{operations}-after") };
             Directory.CreateDirectory(options.Directory);
             var disk = new CrashDisk(options.Directory, new Random((seed * 10_000) + operations), operations);
-            var life = new StoryLife();
-            var isOver = life.Run(options, disk);
+            var scenario = new Scenario();
+            var isOver = scenario.Run(options, disk);
             if (seed % 2 == 0)
             {
                 disk.Restart(int.MaxValue);
-                life.Check(options, disk);
+                scenario.Check(options, disk);
             }
             disk.Crash(survivors.Directory);
-            life.Check(survivors, new PosixDisk());
+            scenario.Check(survivors, new PosixDisk());
             if (isOver)
                 break;
         }
     }
 
-    /// <summary>What the member did, and which states of the disk are right at this moment.</summary>
-    private sealed class StoryLife
+    /// <summary>Runs the scenario and tracks which disk states are valid at each moment.</summary>
+    private sealed class Scenario
     {
         private HardState _vote;
         private HardState _nextVote;
@@ -63,13 +63,13 @@ public sealed class StorageCrashTests
         private ulong _nextSnapshot;
         private bool _isReplacing;
 
-        /// <returns>false when the disk ended it</returns>
+        /// <returns>False if a disk failure ended the run.</returns>
         public bool Run(RaftStorageOptions options, CrashDisk disk)
         {
             try
             {
                 using var bench = StorageBench.Open(options, disk);
-                Tell(bench);
+                RunScenario(bench);
                 return true;
             }
             catch (LogException e) when (e.Message.Contains("the disk is gone", StringComparison.Ordinal))
@@ -78,12 +78,12 @@ public sealed class StorageCrashTests
             }
         }
 
-        /// <summary>Opens what is left twice: recovery itself must not change what counts.</summary>
+        /// <summary>Opens the directory twice, because recovery itself must not change the recovered state.</summary>
         public void Check(RaftStorageOptions options, ILogDisk disk)
         {
             var first = Read(options, disk);
             Assert.That(Read(options, disk), Is.EqualTo(first), "a second start found something else");
-            Vote(Recovered(options, disk));
+            AssertVote(Recovered(options, disk));
         }
 
         private string[] Read(RaftStorageOptions options, ILogDisk disk)
@@ -93,23 +93,23 @@ public sealed class StorageCrashTests
             Assert.That(snapshot, Is.EqualTo(_snapshot).Or.EqualTo(_nextSnapshot));
             if (bench.Snapshot is { } state)
                 Assert.That(state.State.Span.SequenceEqual(State), "the state of the snapshot");
-            var behind = bench.State.Entries.Where(entry => entry.Index > snapshot)
+            var tail = bench.State.Entries.Where(entry => entry.Index > snapshot)
                 .Select(entry => Encoding.UTF8.GetString(entry.Payload.Span)).ToArray();
-            Assert.That(IsRight(behind, snapshot), Is.True,
-                $"found [{string.Join(' ', behind)}] behind {snapshot}, was [{string.Join(' ', _log)}], "
+            Assert.That(IsValid(tail, snapshot), Is.True,
+                $"found [{string.Join(' ', tail)}] behind {snapshot}, was [{string.Join(' ', _log)}], "
                 + $"to be [{string.Join(' ', _next)}] from {_cut}");
-            return behind;
+            return tail;
         }
 
-        private bool IsRight(string[] behind, ulong snapshot)
+        private bool IsValid(string[] tail, ulong snapshot)
         {
             var isReplaced = _isReplacing && snapshot == _nextSnapshot;
             var next = _next.Skip((int)snapshot).ToArray();
             var old = isReplaced ? next : [.. _log.Skip((int)snapshot)];
-            var fromOld = behind.Length <= old.Length && behind.SequenceEqual(old.Take(behind.Length))
-                && behind.Length >= Math.Min(old.Length, _cut - (int)snapshot);
-            var fromNew = behind.Length <= next.Length && behind.SequenceEqual(next.Take(behind.Length))
-                && behind.Length >= Math.Min(next.Length, _cut - (int)snapshot);
+            var fromOld = tail.Length <= old.Length && tail.SequenceEqual(old.Take(tail.Length))
+                && tail.Length >= Math.Min(old.Length, _cut - (int)snapshot);
+            var fromNew = tail.Length <= next.Length && tail.SequenceEqual(next.Take(tail.Length))
+                && tail.Length >= Math.Min(next.Length, _cut - (int)snapshot);
             return fromOld || fromNew;
         }
 
@@ -119,10 +119,10 @@ public sealed class StorageCrashTests
             return bench.Storage.Member;
         }
 
-        private void Vote(StoredMember member) =>
+        private void AssertVote(StoredMember member) =>
             Assert.That(member.HardState, Is.EqualTo(_vote).Or.EqualTo(_nextVote));
 
-        private void Tell(StorageBench bench)
+        private void RunScenario(StorageBench bench)
         {
             Append(bench, 1, 1, "a1", "b1", "c1");
             Append(bench, 4, 1, "d1", new string('e', 1500));
@@ -183,7 +183,7 @@ public sealed class StorageCrashTests
             _snapshot = index;
         }
 
-        /// <summary>The log is shorter than the leader's snapshot or conflicts: it counts for nothing once it is in place.</summary>
+        /// <summary>Installs a leader's snapshot, which discards the shorter or conflicting local log.</summary>
         private void Receive(StorageBench bench, LogPosition position)
         {
             var chunks = StorageBench.Chunks(position, State, 30_000);

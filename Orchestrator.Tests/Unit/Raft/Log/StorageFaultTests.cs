@@ -4,7 +4,7 @@ using Orchestrator.Tests.Support.Raft;
 
 namespace Orchestrator.Tests.Unit.Raft.Log;
 
-/// <summary>A disk that refuses once ends everything; what was acknowledged before is there at the next start.</summary>
+/// <summary>One disk error fails the storage permanently. Acknowledged writes survive the restart.</summary>
 public sealed class StorageFaultTests
 {
     private TemporaryDirectory _directory = null!;
@@ -16,7 +16,7 @@ public sealed class StorageFaultTests
     public void TearDown() => _directory.Dispose();
 
     [TestCase(LogFailure.InputOutput), TestCase(LogFailure.DiskFull), TestCase(LogFailure.FlushFailed)]
-    public void A_refusal_at_any_operation_is_final_and_costs_nothing_acknowledged(LogFailure failure)
+    public void A_disk_error_at_any_operation_is_final_and_loses_no_acknowledged_write(LogFailure failure)
     {
         for (var (last, isOver) = (0, false); !isOver; last++)
         {
@@ -24,7 +24,7 @@ public sealed class StorageFaultTests
             var disk = new FaultyDisk();
             var left = last;
             disk.OnChange = what => _ = left-- == 0 ? throw new LogException(failure, $"planted: {what}") : 0;
-            var acknowledged = Live(options, disk, failure, out isOver);
+            var acknowledged = Run(options, disk, failure, out isOver);
             using var again = StorageBench.Open(options);
             Assert.That(again.Storage.LastIndex, Is.GreaterThanOrEqualTo(acknowledged.Index), $"operation {last}");
             Assert.That(again.State.HardState.Term, Is.GreaterThanOrEqualTo(acknowledged.Term), $"operation {last}");
@@ -38,7 +38,7 @@ public sealed class StorageFaultTests
         Assert.That(Directory.GetFiles(_directory.Path), Is.Empty);
     }
 
-    private static LogPosition Live(RaftStorageOptions options, FaultyDisk disk, LogFailure failure, out bool isOver)
+    private static LogPosition Run(RaftStorageOptions options, FaultyDisk disk, LogFailure failure, out bool isOver)
     {
         var acknowledged = new LogPosition(0, 0);
         isOver = false;
@@ -55,7 +55,7 @@ public sealed class StorageFaultTests
                 });
                 acknowledged = new LogPosition(2 * term, term);
             }
-            acknowledged = new LogPosition(5, 3); // what is to be cut was never committed
+            acknowledged = new LogPosition(5, 3); // The entry to be truncated was never committed.
             bench.Append(6, 4, "cut");
             bench.Storage.Rotate();
             bench.Append(7, 4, "c");

@@ -9,7 +9,7 @@ using Orchestrator.Tests.Support.Security;
 
 namespace Orchestrator.Tests.Unit.Raft.Transport;
 
-/// <summary>Three whole members: real time, real disks, real TLS.</summary>
+/// <summary>Three complete members with real time, disks and TLS.</summary>
 [CancelAfter(120_000)]
 public sealed class GroupOverTlsTests
 {
@@ -43,7 +43,7 @@ public sealed class GroupOverTlsTests
     }
 
     [Test]
-    public async Task Commands_reach_all_and_the_loss_of_the_leader_stops_nobody_for_long(CancellationToken ct)
+    public async Task Commands_reach_all_members_and_the_group_survives_the_loss_of_the_leader(CancellationToken ct)
     {
         foreach (var member in _members)
             await member.ProposeAsync($"from {member.Id}", ct);

@@ -55,7 +55,7 @@ public sealed class PeerCodecTests
     }
 
     [Test]
-    public void The_sender_is_whom_the_stream_belongs_to()
+    public void The_sender_is_taken_from_the_stream_not_the_frame()
     {
         var frame = PeerCodec.ToFrame(new Message.TimeoutNow(new MemberId(66), new MemberId(67), 5));
         var read = PeerCodec.ToMessage(frame, From, To)!;
@@ -63,7 +63,7 @@ public sealed class PeerCodecTests
     }
 
     [Test]
-    public void A_kind_of_a_newer_version_is_passed_over() =>
+    public void An_unknown_frame_kind_is_skipped() =>
         Assert.That(PeerCodec.ToMessage(new PeerFrame { Kind = (PeerFrameKind)99 }, From, To), Is.Null);
 
     private static readonly PeerFrame[] Nonsense =
@@ -82,13 +82,13 @@ public sealed class PeerCodecTests
         Assert.That(() => PeerCodec.ToMessage(frame, From, To), Throws.TypeOf<InvalidDataException>());
 
     [Test]
-    public void A_refusal_without_sense_is_a_refusal_all_the_same()
+    public void An_unknown_refusal_reason_is_read_as_NoLeader()
     {
         var frame = new PeerFrame { Kind = PeerFrameKind.ForwardRefused, Why = 99 };
         Assert.That(((Message.ForwardRefused)PeerCodec.ToMessage(frame, From, To)!).Why, Is.EqualTo(ProposeResult.NoLeader));
     }
 
-    /// <summary>Records compare arrays by reference: their text and bytes are compared instead.</summary>
+    /// <summary>Records compare arrays by reference, so the tests compare this serialized form.</summary>
     private static string Canonical(Message message) =>
         message.GetType().Name + Convert.ToHexString(RecordSerializer.Serialize(PeerCodec.ToFrame(message)))
         + $" {message.From} {message.To} {message.Term}";

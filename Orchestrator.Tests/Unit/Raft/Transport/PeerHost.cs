@@ -16,7 +16,7 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Tests.Unit.Raft.Transport;
 
-/// <summary>One member's door and its way to the others, on real ports with real TLS; no Raft behind it.</summary>
+/// <summary>One member's peer endpoint and transport on real ports with real TLS, without a Raft node.</summary>
 internal sealed class PeerHost : IAsyncDisposable
 {
     private readonly Channel<Message> _received = Channel.CreateUnbounded<Message>();
@@ -49,16 +49,16 @@ internal sealed class PeerHost : IAsyncDisposable
 
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
-    /// <summary>What the door knows of the group.</summary>
+    /// <summary>The group status that the peer endpoint sees.</summary>
     public MemberStatus Status { get; set; }
 
-    /// <summary>Whom the door takes for a manager, of those with a manager's certificate.</summary>
+    /// <summary>Decides which peers with a manager certificate the endpoint accepts as managers.</summary>
     public Func<PeerIdentity, bool> IsManager { get; set; } = _ => true;
 
-    /// <summary>Null: this host takes no part.</summary>
+    /// <summary>Null if this host does not participate in Raft.</summary>
     public PeerReceiver? Receiver { get; set; }
 
-    /// <summary>Completes before a message is taken.</summary>
+    /// <summary>Message delivery waits for this task.</summary>
     public Task Gate { get; set; } = Task.CompletedTask;
 
     public string Address => $"127.0.0.1:{_port}";
@@ -91,7 +91,7 @@ internal sealed class PeerHost : IAsyncDisposable
         _app = null;
     }
 
-    /// <param name="format">newest of commands that this host says it reads</param>
+    /// <param name="format">The newest command format that this host advertises.</param>
     public void Attach(int format = 0) => Transport.Attach(Id, incarnation: 7, format, member => _lost.Writer.TryWrite(member));
 
     public void Follow(params PeerHost[] others) => Transport.Follow(new Membership
@@ -103,7 +103,7 @@ internal sealed class PeerHost : IAsyncDisposable
 
     public async Task<MemberId> LosesAsync(CancellationToken ct) => await _lost.Reader.ReadAsync(ct);
 
-    /// <summary>Sends until one has arrived: the first may be dropped while there is no connection.</summary>
+    /// <summary>Resends until a message arrives, because messages may be dropped before the link is up.</summary>
     public async Task<Message> SendUntilReceivedAsync(PeerHost to, CancellationToken ct)
     {
         using var retry = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
@@ -116,12 +116,11 @@ internal sealed class PeerHost : IAsyncDisposable
         return await received;
     }
 
-    /// <summary>Waits until the link to the other is as said.</summary>
-    public async Task UntilLinkAsync(PeerHost to, Func<PeerLink, bool> isSo, CancellationToken ct)
+    public async Task UntilLinkAsync(PeerHost to, Func<PeerLink, bool> condition, CancellationToken ct)
     {
-        using var look = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
-        while (!isSo(Transport.LinkTo(to.Id)))
-            await look.WaitForNextTickAsync(ct);
+        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(5));
+        while (!condition(Transport.LinkTo(to.Id)))
+            await poll.WaitForNextTickAsync(ct);
     }
 
     public async ValueTask DisposeAsync()

@@ -50,7 +50,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task A_cut_connection_is_reported_and_made_again(CancellationToken ct)
+    public async Task A_lost_connection_is_reported_and_reestablished(CancellationToken ct)
     {
         _a.Follow(_b);
         await _a.SendUntilReceivedAsync(_b, ct);
@@ -66,7 +66,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task Who_is_not_known_yet_is_reached_where_it_says_that_it_is(CancellationToken ct)
+    public async Task An_unknown_peer_is_reached_at_its_advertised_address(CancellationToken ct)
     {
         await _a.ListenAsync();
         _b.Attach();
@@ -78,7 +78,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task Who_is_not_where_the_log_says_is_reached_where_it_says_that_it_is(CancellationToken ct)
+    public async Task An_advertised_address_overrides_a_stale_one_in_the_log(CancellationToken ct)
     {
         await _a.ListenAsync();
         _b.Attach();
@@ -92,7 +92,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task Who_comes_back_is_reached_at_once_also_elsewhere([Values] bool isElsewhere, CancellationToken ct)
+    public async Task A_returning_peer_is_reconnected_without_backoff([Values] bool isElsewhere, CancellationToken ct)
     {
         await _a.ListenAsync();
         var port = int.Parse(_a.Address.Split(':')[1], System.Globalization.CultureInfo.InvariantCulture);
@@ -119,7 +119,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task Who_does_not_read_costs_no_more_than_the_queue(CancellationToken ct)
+    public async Task Memory_for_a_stalled_peer_is_bounded_by_the_queue(CancellationToken ct)
     {
         var blocked = new TaskCompletionSource();
         _b.Gate = blocked.Task;
@@ -135,7 +135,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task What_a_member_reads_is_known_while_it_is_connected_and_may_change(CancellationToken ct)
+    public async Task The_format_of_a_peer_is_known_while_connected_and_may_change(CancellationToken ct)
     {
         foreach (var format in new[] { 5, 4 })
         {
@@ -151,7 +151,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public void The_late_end_of_a_former_stream_says_nothing_of_the_present_one()
+    public void Closing_an_old_stream_does_not_affect_the_current_one()
     {
         var former = _b.Transport.Connect(_a.Id, 5);
         var present = _b.Transport.Connect(_a.Id, 4);
@@ -162,7 +162,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public void The_first_release_does_not_say_what_it_reads()
+    public void A_hello_without_a_format_defaults_to_format_4()
     {
         var hello = RecordSerializer.Serialize(new PeerHello { Protocol = 1, From = 2, To = 3, Address = "" });
         Assert.That(hello, Is.EqualTo(new byte[] { 0x96, 1, 2, 3, 0, 0xa0, 4 }));
@@ -177,7 +177,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task A_removed_member_is_refused_and_a_standing_stream_ends(CancellationToken ct)
+    public async Task A_removed_member_is_rejected_and_its_open_stream_ends(CancellationToken ct)
     {
         _a.Follow(_b);
         await _a.SendUntilReceivedAsync(_b, ct);
@@ -189,7 +189,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task A_removed_member_still_says_farewell_on_a_standing_stream(CancellationToken ct)
+    public async Task A_removed_member_can_send_a_last_append_reply_on_an_open_stream(CancellationToken ct)
     {
         _a.Follow(_b);
         await _a.SendUntilReceivedAsync(_b, ct);
@@ -199,7 +199,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task A_member_whose_removal_is_not_committed_is_heard_under_its_own_certificate_only(CancellationToken ct)
+    public async Task A_member_with_an_uncommitted_removal_still_needs_its_own_certificate(CancellationToken ct)
     {
         var members = new Membership { Incarnation = 7, Members = [_a.AsMember] };
         _b.Status = _b.Status with { Committed = members, Membership = members.Remove(_a.Id) };
@@ -212,7 +212,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task A_stream_for_somebody_else_is_refused(CancellationToken ct)
+    public async Task A_stream_addressed_to_another_member_is_rejected(CancellationToken ct)
     {
         _b.Status = _b.Status with { Self = new MemberId(0xBB) };
         await ExpectRefusalAsync("this is member bb, not b", ct);
@@ -227,7 +227,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task A_host_that_takes_no_part_yet_says_so(CancellationToken ct)
+    public async Task A_host_that_is_not_in_Raft_yet_responds_not_ready(CancellationToken ct)
     {
         _b.Receiver = null;
         await ExpectRefusalAsync("not ready yet", ct);
@@ -243,7 +243,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task A_node_that_is_no_manager_any_more_is_refused_and_its_standing_stream_ends(CancellationToken ct)
+    public async Task A_demoted_manager_is_rejected_and_its_open_stream_ends(CancellationToken ct)
     {
         _a.Follow(_b);
         await _a.SendUntilReceivedAsync(_b, ct);
@@ -255,7 +255,7 @@ public sealed class PeerTransportTests
     }
 
     [Test]
-    public async Task Who_has_left_still_gets_the_last_messages(CancellationToken ct)
+    public async Task A_peer_that_has_left_still_receives_the_last_messages(CancellationToken ct)
     {
         _a.Follow(_b);
         await _a.SendUntilReceivedAsync(_b, ct);

@@ -15,7 +15,7 @@ public sealed class ChangeHintsTests
     }
 
     [Test]
-    public async Task Too_many_containers_become_all_of_them_and_the_memory_stays_bounded()
+    public async Task Too_many_hints_collapse_into_one_for_all_containers()
     {
         var hints = new ChangeHints();
         for (var i = 0; i < 100_000; i++)

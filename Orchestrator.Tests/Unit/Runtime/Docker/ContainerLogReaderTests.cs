@@ -18,7 +18,7 @@ public sealed class ContainerLogReaderTests
     [TestCase(1)]
     [TestCase(7)]
     [TestCase(100_000)]
-    public async Task Frames_are_put_together_however_the_packets_fall(int packet)
+    public async Task Frames_are_reassembled_for_any_packet_size(int packet)
     {
         byte[] bytes = [.. Frame(1, Stamp + "one\n"), .. Frame(2, Stamp + "two\n"), .. Frame(1, Stamp + "last")];
         var lines = await ReadAsync(Plain, bytes, packet);
@@ -59,7 +59,7 @@ public sealed class ContainerLogReaderTests
     }
 
     [Test]
-    public async Task The_engines_own_words_have_no_timestamp_and_are_marked()
+    public async Task Engine_messages_have_no_timestamp_and_use_the_system_stream()
     {
         byte[] bytes = [.. Frame(1, Stamp + "one\n"), .. Frame(3, "Error grabbing logs: EOF\n")];
         var lines = await ReadAsync(Plain, bytes, 9);
@@ -70,7 +70,7 @@ public sealed class ContainerLogReaderTests
 
     [TestCase("GET / HTTP/1.1\n")]
     [TestCase("\u0001\0\0\0\u007f\0\0\0")]
-    public async Task What_is_not_framed_is_refused_and_not_buffered(string bytes)
+    public async Task Unframed_data_is_rejected_and_not_buffered(string bytes)
     {
         var e = await Failing.Of(() => ReadAsync(Plain, Encoding.Latin1.GetBytes(bytes), 100));
         Assert.That(e.Message, Does.Contain("not framed"));

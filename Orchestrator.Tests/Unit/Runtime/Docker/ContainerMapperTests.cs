@@ -27,7 +27,7 @@ public sealed class ContainerMapperTests
         Is.EqualTo(new[] { "no-new-privileges" }));
 
     [Test]
-    public async Task What_is_not_set_is_sent_as_nothing()
+    public async Task Unset_fields_are_omitted_from_the_create_request()
     {
         var body = "";
         await using var engine = await FakeEngine.StartAsync(async context =>
@@ -115,7 +115,7 @@ public sealed class ContainerMapperTests
     }
 
     [Test]
-    public void Devices_of_the_task_are_there_under_their_own_paths()
+    public void Devices_keep_their_host_paths_in_the_container()
     {
         var devices = ContainerMapper.Map(RuntimeTasks.Task("t1") with { Devices = ["/dev/ttyS0"] }, Api).HostConfig!.Devices!;
         Assert.That((devices.Single().PathOnHost, devices.Single().PathInContainer, devices.Single().CgroupPermissions),
@@ -137,7 +137,7 @@ public sealed class ContainerMapperTests
     }
 
     [Test]
-    public void A_resolver_file_of_the_users_own_stays()
+    public void A_user_mounted_resolv_conf_is_not_overridden()
     {
         var own = new Mount { Type = MountType.Bind, Source = "/srv/resolv", Target = "/etc/resolv.conf" };
         var task = RuntimeTasks.Task("t1", new ContainerSpec { Image = "x", Mounts = [own] }) with { ResolverFile = "/r" };
@@ -147,13 +147,13 @@ public sealed class ContainerMapperTests
     [TestCase(NodeNetworks.Host)]
     [TestCase(NodeNetworks.Bridge)]
     [TestCase(NodeNetworks.None)]
-    public void A_network_of_the_node_is_the_engines_of_that_name(string network) => Assert.That(
+    public void A_node_local_network_becomes_the_network_mode(string network) => Assert.That(
         ContainerMapper.Map(RuntimeTasks.Task("t1") with { NodeNetwork = network }, Api).HostConfig!.NetworkMode,
         Is.EqualTo(network));
 
     [TestCase(true, "[] [c1:ro]")]
     [TestCase(false, "[v1:/data:ro /srv:/srv:ro] []")]
-    public void Who_shares_only_volumes_does_not_get_the_name_servers_with_them(bool network, string expected)
+    public void Sharing_only_volumes_does_not_share_resolv_conf(bool network, string expected)
     {
         var host = new Engine.HostConfig();
         ContainerMapper.Share(host, [new SharedContainer(
@@ -168,7 +168,7 @@ public sealed class ContainerMapperTests
 
     [TestCase("1.41", false)]
     [TestCase("1.42", true)]
-    public void A_missing_source_of_a_bind_is_made_only_where_the_engine_can(string api, bool can)
+    public void Creating_a_missing_bind_source_depends_on_the_API_version(string api, bool can)
     {
         var mount = new Mount { Source = "/srv/new", Target = "/data", Bind = new BindOptions { CreateMountpoint = true } };
         Assert.That(EngineMountMapper.AsBind(mount, Version.Parse(api)), Is.EqualTo(api == "1.41" ? "/srv/new:/data:rw" : null));

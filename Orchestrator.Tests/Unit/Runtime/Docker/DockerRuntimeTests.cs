@@ -13,7 +13,7 @@ public sealed class DockerRuntimeTests
         """;
 
     private const string Foreign = """{"Id":"c9","State":{"Status":"running"},"Config":{"Labels":{}}}""";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
 
     [Test]
     public async Task Preparing_and_starting_cost_one_call_each()
@@ -28,9 +28,9 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
-    public async Task Labels_of_an_engine_and_what_it_says_of_itself_are_labels_for_constraints()
+    public async Task Engine_labels_and_engine_info_become_constraint_labels()
     {
-        await using var engine = await FakeEngine.StartAsync(context => context.Json(IsOfImages(context) ? "[]" : """
+        await using var engine = await FakeEngine.StartAsync(context => context.Json(IsImageList(context) ? "[]" : """
             {"ServerVersion":"20.10.24","Driver":"overlay2","KernelVersion":"6.1.0","OperatingSystem":"",
              "Labels":["zone=a=b","ssd",null,"kernelversion=9","long=LONG"]}
             """.Replace("LONG", new string('x', 300), StringComparison.Ordinal)));
@@ -43,10 +43,10 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
-    public async Task Images_of_an_engine_go_by_their_references_and_ids()
+    public async Task Engine_images_are_listed_by_reference_and_id()
     {
         var digest = "sha256:" + new string('f', 64);
-        await using var engine = await FakeEngine.StartAsync(context => !IsOfImages(context)
+        await using var engine = await FakeEngine.StartAsync(context => !IsImageList(context)
             ? context.Json("""{"ServerVersion":"20.10.24"}""")
             : context.Json("""
                 [{"Id":"sha256:1","RepoTags":["redis:7","10.0.0.1:5000/app:1","10.0.0.1:5000/bare"]},
@@ -69,7 +69,7 @@ public sealed class DockerRuntimeTests
     [TestCase(false, TestName = "An_engine_that_cannot_tell_its_images_is_described_without_them")]
     public async Task Images_are_not_needed(bool hangs)
     {
-        await using var engine = await FakeEngine.StartAsync(context => !IsOfImages(context)
+        await using var engine = await FakeEngine.StartAsync(context => !IsImageList(context)
             ? context.Json("""{"ServerVersion":"20.10.24"}""")
             : hangs ? context.Hang() : context.Json("{}"));
         var clock = new FakeTimeProvider();
@@ -81,16 +81,16 @@ public sealed class DockerRuntimeTests
             await clock.UntilTimerAsync(imagesTimeout);
             clock.Advance(imagesTimeout);
         }
-        var description = await describing.WaitAsync(Patience);
+        var description = await describing.WaitAsync(Timeout);
         Assert.That(description.EngineVersion, Is.EqualTo("20.10.24"));
         Assert.That(description.Images, Is.Empty);
     }
 
-    private static bool IsOfImages(Microsoft.AspNetCore.Http.HttpContext context) =>
+    private static bool IsImageList(Microsoft.AspNetCore.Http.HttpContext context) =>
         context.Request.Path.Value!.EndsWith("/images/json", StringComparison.Ordinal);
 
     [Test]
-    public async Task What_is_shared_is_found_by_its_task_and_must_run()
+    public async Task A_shared_container_is_found_by_task_id_and_must_be_running()
     {
         var runs = false;
         var bodies = new List<string>();
@@ -98,8 +98,8 @@ public sealed class DockerRuntimeTests
         {
             if (context.Request.Path.Value!.EndsWith("/containers/json", StringComparison.Ordinal))
             {
-                var asked = Uri.UnescapeDataString(context.Request.QueryString.Value!);
-                Assert.That(asked, Does.Contain("swarmnet.task.id=t1").And.Contain("swarmnet.cluster.id=cluster1").And.Contain("running"));
+                var query = Uri.UnescapeDataString(context.Request.QueryString.Value!);
+                Assert.That(query, Does.Contain("swarmnet.task.id=t1").And.Contain("swarmnet.cluster.id=cluster1").And.Contain("running"));
                 await context.Json(runs ? """
                     [{"Id":"c1","State":"running","Labels":{"swarmnet.cluster.id":"cluster1","swarmnet.task.id":"t1"}}]
                     """ : "[]");
@@ -134,12 +134,12 @@ public sealed class DockerRuntimeTests
         await using var engine = await FakeEngine.StartAsync(context =>
             context.Request.Path.Value!.EndsWith("/_ping", StringComparison.Ordinal) ? context.Json("{}")
             : busy && context.Request.Path.Value.EndsWith("/info", StringComparison.Ordinal) ? context.Hang()
-            : IsOfImages(context) ? context.Json("[]")
+            : IsImageList(context) ? context.Json("[]")
             : context.Json("""{"ServerVersion":"20.10.24","NCPU":2,"MemTotal":1024}"""));
         await using var runtime = RuntimeTasks.Runtime(engine.Client(time: new FakeTimeProvider()));
         var before = await runtime.DescribeAsync(default);
         busy = true;
-        var after = await runtime.DescribeAsync(default).WaitAsync(Patience);
+        var after = await runtime.DescribeAsync(default).WaitAsync(Timeout);
         Assert.That(after, Is.SameAs(before));
         Assert.That(engine.Requests.Where(request => !request.Contains("/volumes") && !request.Contains("/plugins")), Is.EqualTo(new[]
         {
@@ -175,7 +175,7 @@ public sealed class DockerRuntimeTests
     [TestCase("""{"status":"x"}{"errorDetail":{"message":"manifest unknown"}}""", 200, "manifest unknown")]
     [TestCase("""{"message":"pull access denied"}""", 404, "pull access denied")]
     [TestCase("""{"message":"dial tcp: lookup registry: i/o timeout"}""", 500, "i/o timeout")]
-    public async Task An_image_that_cannot_be_had_rejects_the_task(string answer, int status, string reason)
+    public async Task A_failed_pull_rejects_the_task(string answer, int status, string reason)
     {
         await using var engine = await FakeEngine.StartAsync(context =>
             context.Request.Path.Value!.EndsWith("/images/create", StringComparison.Ordinal)
@@ -188,7 +188,7 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
-    public async Task A_container_that_was_made_before_is_taken_and_a_foreign_one_of_that_name_is_not()
+    public async Task On_a_name_conflict_our_container_is_adopted_and_a_foreign_one_is_not()
     {
         var inspect = Ours;
         await using var engine = await FakeEngine.StartAsync(context => HttpMethods.IsPost(context.Request.Method)
@@ -224,7 +224,7 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
-    public async Task A_foreign_container_is_only_looked_at()
+    public async Task A_foreign_container_is_never_modified()
     {
         await using var engine = await FakeEngine.StartAsync(context => context.Json(Foreign));
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
@@ -237,7 +237,7 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
-    public async Task A_stop_that_the_engine_fails_is_worth_another_attempt_and_one_of_nothing_is_done()
+    public async Task A_failed_stop_is_retryable_and_stopping_a_missing_container_succeeds()
     {
         var status = 500;
         await using var engine = await FakeEngine.StartAsync(context => HttpMethods.IsPost(context.Request.Method)
@@ -265,7 +265,7 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
-    public async Task Events_resume_at_the_last_one_seen_and_each_connection_says_look_at_all()
+    public async Task Events_resume_at_the_last_one_seen_and_each_connection_triggers_a_resync()
     {
         var connections = 0;
         await using var engine = await FakeEngine.StartAsync(async context =>
@@ -276,11 +276,11 @@ public sealed class DockerRuntimeTests
                 await context.Hang();
         });
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(Timeout);
         var all = 0;
         await foreach (var change in runtime.WatchAsync(limit.Token))
         {
-            // What is not taken in time is coalesced, so c3 may be a part of "all".
+            // Unread events are coalesced, so c3 may be merged into an event for all containers.
             all += change.ContainerId is null ? 1 : 0;
             if (connections == 3)
                 break;
@@ -304,7 +304,7 @@ public sealed class DockerRuntimeTests
                 await context.Hang();
         });
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        using var limit = new CancellationTokenSource(Patience);
+        using var limit = new CancellationTokenSource(Timeout);
         await foreach (var change in runtime.WatchAsync(limit.Token))
         {
             if (connections == 2)
@@ -314,7 +314,7 @@ public sealed class DockerRuntimeTests
     }
 
     [Test]
-    public async Task The_watch_ends_when_it_is_cancelled_and_not_when_the_engine_is_away()
+    public async Task The_watch_ends_on_cancellation_but_not_when_the_engine_is_unreachable()
     {
         var engine = await FakeEngine.StartAsync(context => context.Json("{}"));
         var runtime = RuntimeTasks.Runtime(engine.Client());
@@ -350,10 +350,10 @@ public sealed class DockerRuntimeTests
         var reading = path == "/events"
             ? runtime.WatchAsync(leave.Token).LastAsync(leave.Token).AsTask()
             : (Task)runtime.PrepareAsync(RuntimeTasks.Task("t1"), leave.Token);
-        await open.Task.WaitAsync(Patience);
+        await open.Task.WaitAsync(Timeout);
         await leave.CancelAsync();
         await Assert.CatchAsync<OperationCanceledException>(() => reading);
-        await gone.Task.WaitAsync(Patience);
+        await gone.Task.WaitAsync(Timeout);
     }
 
     private static string Event(string id, long nanoseconds) =>

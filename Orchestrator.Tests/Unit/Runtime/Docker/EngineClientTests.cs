@@ -43,7 +43,7 @@ public sealed class EngineClientTests
     }
 
     [Test]
-    public async Task Something_else_than_an_engine_is_called_so()
+    public async Task An_endpoint_that_is_not_a_Docker_engine_is_reported()
     {
         await using var engine = await FakeEngine.StartAsync(context => context.Json("{}"));
         engine.Version = "{}";
@@ -53,7 +53,7 @@ public sealed class EngineClientTests
     }
 
     [Test]
-    public async Task A_date_before_all_dates_ends_the_call_alone()
+    public async Task An_out_of_range_date_fails_the_call_with_a_parse_error()
     {
         await using var engine = await FakeEngine.StartAsync(
             context => context.Json("[{\"Id\":\"sha256:1\",\"Created\":-62167219200}]"));
@@ -103,7 +103,7 @@ public sealed class EngineClientTests
         var directory = Directory.CreateTempSubdirectory().FullName;
         var missing = await DockerProbe.CheckAsync($"unix://{directory}/none.sock", TimeProvider.System, default);
         using (var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
-            socket.Bind(new UnixDomainSocketEndPoint($"{directory}/dead.sock")); // bound, but nobody listens
+            socket.Bind(new UnixDomainSocketEndPoint($"{directory}/dead.sock")); // Bound, but not listening.
         var dead = await DockerProbe.CheckAsync($"unix://{directory}/dead.sock", TimeProvider.System, default);
         Directory.Delete(directory, recursive: true);
         Assert.That(missing, Is.EqualTo(new DockerProbe(
@@ -132,7 +132,7 @@ public sealed class EngineClientTests
     }
 
     [Test]
-    public async Task After_an_engine_went_away_the_version_is_agreed_anew()
+    public async Task The_API_version_is_renegotiated_after_a_lost_connection()
     {
         var drop = true;
         await using var engine = await FakeEngine.StartAsync(context =>
@@ -149,7 +149,7 @@ public sealed class EngineClientTests
     }
 
     [Test]
-    public async Task An_engine_that_was_replaced_between_two_calls_is_spoken_to_in_its_own_version()
+    public async Task The_API_version_is_renegotiated_after_an_engine_downgrade()
     {
         var speaks = "1.47";
         await using var engine = await FakeEngine.StartAsync(
@@ -170,7 +170,7 @@ public sealed class EngineClientTests
     [TestCase(503, "busy", RuntimeFailure.Unavailable, "busy")]
     [TestCase(400, "invalid mount config", RuntimeFailure.Rejected, "invalid mount config")]
     [TestCase(500, "", RuntimeFailure.Rejected, "status 500")]
-    public async Task What_the_engine_refuses_is_classified(
+    public async Task Engine_errors_are_classified(
         int status, string message, RuntimeFailure failure, string text)
     {
         await using var engine = await FakeEngine.StartAsync(context => message.Length == 0
@@ -183,7 +183,7 @@ public sealed class EngineClientTests
     }
 
     [Test]
-    public async Task Ids_are_escaped_and_cannot_lead_elsewhere()
+    public async Task Ids_are_escaped_to_prevent_path_traversal()
     {
         await using var engine = await FakeEngine.StartAsync(context => context.Refuse(404, "No such container"));
         using var client = engine.Client();

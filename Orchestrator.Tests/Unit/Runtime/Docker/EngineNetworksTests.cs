@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
-/// <summary>Tasks on networks of the cluster, as an engine is told.</summary>
+/// <summary>The requests that attach tasks to cluster networks on a Docker engine.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 public sealed class EngineNetworksTests
 {
@@ -82,7 +82,7 @@ public sealed class EngineNetworksTests
     }
 
     [Test]
-    public async Task A_network_is_made_once_and_then_found_by_its_label()
+    public async Task A_network_is_created_once_and_then_found_by_its_label()
     {
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
@@ -93,7 +93,7 @@ public sealed class EngineNetworksTests
     }
 
     [Test]
-    public async Task Where_the_engine_has_another_network_of_that_name_ours_has_another_one()
+    public async Task A_network_name_that_is_taken_on_the_engine_gets_an_id_suffix()
     {
         _engine.AddNetwork("""{"Name":"my_net","Driver":"bridge","Labels":{}}""");
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
@@ -121,7 +121,7 @@ public sealed class EngineNetworksTests
     }
 
     [Test]
-    public async Task A_network_that_somebody_removed_before_the_start_is_made_again()
+    public async Task A_network_removed_before_the_start_is_recreated()
     {
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
@@ -132,7 +132,7 @@ public sealed class EngineNetworksTests
     }
 
     [Test]
-    public async Task A_start_that_misses_a_network_waits_until_the_node_is_told_of_it()
+    public async Task A_start_with_a_missing_network_waits_until_the_node_receives_it()
     {
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);
         await using (var before = RuntimeTasks.Runtime(engine.Client()))
@@ -160,7 +160,7 @@ public sealed class EngineNetworksTests
     }
 
     [Test]
-    public async Task A_network_of_another_driver_has_the_settings_of_the_nodes_own()
+    public async Task A_network_of_another_driver_uses_the_local_config_only_network()
     {
         _engine.AddNetwork("""
             {"Name":"lan-settings","ConfigOnly":true,"EnableIPv6":false,"Options":{"parent":"eth1"},
@@ -190,7 +190,7 @@ public sealed class EngineNetworksTests
     [TestCase("/start", 500, "Post \"http://x\": dial unix /run/docker/plugins/swarmnet.sock: connect: connection refused", RuntimeFailure.Unavailable)]
     [TestCase("/start", 500, "failed to create endpoint: remote: swarmnet: try again: the router is not there yet", RuntimeFailure.Unavailable)]
     [TestCase("/start", 500, "failed to create endpoint: remote: 10.0.1.5 is another task's address", RuntimeFailure.Rejected)]
-    public async Task What_the_driver_cannot_do_just_now_is_tried_again(string path, int status, string message, RuntimeFailure failure)
+    public async Task Transient_driver_errors_are_retryable(string path, int status, string message, RuntimeFailure failure)
     {
         _engine.Before = context => Refuse(context, path, status, message);
         await using var engine = await FakeEngine.StartAsync(_engine.ServeAsync);

@@ -6,10 +6,10 @@ namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
 public sealed class ImagePullerTests
 {
-    private static readonly TimeSpan Silence = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
 
     [Test]
-    public async Task A_pull_that_stands_still_is_given_up_though_the_engine_answers()
+    public async Task A_stalled_pull_is_aborted_although_the_engine_responds()
     {
         var (clock, never) = (new FakeTimeProvider(), new TaskCompletionSource());
         await using var engine = await FakeEngine.StartAsync(async context =>
@@ -23,8 +23,8 @@ public sealed class ImagePullerTests
         var pull = new ImagePuller(client, clock).PullAsync("app", "", () => { }, default);
         for (var i = 0; i < 16; i++)
         {
-            await clock.UntilTimerAsync(Silence);
-            clock.Advance(Silence);
+            await clock.UntilTimerAsync(StallTimeout);
+            clock.Advance(StallTimeout);
         }
         var failure = await Failing.Of(() => pull);
         Assert.That(failure.Failure, Is.EqualTo(RuntimeFailure.Unavailable));
@@ -49,8 +49,8 @@ public sealed class ImagePullerTests
         var pull = new ImagePuller(client, clock).PullAsync("app", "", () => { }, default);
         for (var i = 0; i < (answers ? 10 : 1); i++)
         {
-            await clock.UntilTimerAsync(Silence);
-            clock.Advance(Silence);
+            await clock.UntilTimerAsync(StallTimeout);
+            clock.Advance(StallTimeout);
         }
         if (!answers)
         {

@@ -6,12 +6,12 @@ using Orchestrator.Tests.Support.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
-/// <summary>Which image a task gets, of an engine whose registry does as a test says.</summary>
+/// <summary>Pull policies, tested against a fake engine with a scripted registry.</summary>
 public sealed class ImageSupplyTests
 {
     private const string Pinned = "app:1@sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
     private const string Pulled = "{\"status\":\"Pulling from app\"}\n{\"status\":\"Done\"}\n";
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly ConcurrentQueue<string> notices = new();
     private FakeEngine engine = null!;
@@ -46,27 +46,27 @@ public sealed class ImageSupplyTests
     [TestCase(PullPolicy.Missing, "app:1", true, 0)]
     [TestCase(PullPolicy.Missing, "app:1", false, 1)]
     [TestCase(PullPolicy.Never, "app:1", true, 0)]
-    public async Task The_registry_is_asked_as_the_service_says(PullPolicy policy, string image, bool isThere, int asked)
+    public async Task The_pull_policy_decides_whether_an_image_is_pulled(PullPolicy policy, string image, bool isPresent, int asked)
     {
-        hasImage = isThere;
+        hasImage = isPresent;
         registry = http =>
         {
             hasImage = true;
             return http.Response.WriteAsync(Pulled);
         };
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        Assert.That(await runtime.PrepareAsync(Wanted(policy, image), default), Is.EqualTo("c1"));
+        Assert.That(await runtime.PrepareAsync(TaskWith(policy, image), default), Is.EqualTo("c1"));
         Assert.That(Pulls, Is.EqualTo(asked));
         Assert.That(notices, Is.Empty);
     }
 
     [TestCase(PullPolicy.Never, "app:1", "the service's pull policy forbids pulling it (swarmnet.pull)")]
     [TestCase(PullPolicy.Always, "sha256:aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", "an image cannot be pulled by its ID")]
-    public async Task What_is_not_to_be_pulled_has_to_be_there(PullPolicy policy, string image, string reason)
+    public async Task An_image_that_is_not_pulled_must_exist_locally(PullPolicy policy, string image, string reason)
     {
         hasImage = false;
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        var e = await Failing.Of(() => runtime.PrepareAsync(Wanted(policy, image), default));
+        var e = await Failing.Of(() => runtime.PrepareAsync(TaskWith(policy, image), default));
         Assert.That((e.Failure, e.Message),
             Is.EqualTo((RuntimeFailure.Rejected, $"No such image: {image}: it is not on this node, and {reason}")));
         Assert.That(Pulls, Is.Zero);
@@ -76,16 +76,16 @@ public sealed class ImageSupplyTests
     [TestCase(404, "{\"message\":\"pull access denied\"}", "pull access denied")]
     [TestCase(503, "{\"message\":\"registry is down\"}", "registry is down")]
     [TestCase(200, "{\"status\":\"Pulling\"}\n{\"errorDetail\":{\"message\":\"broken\"},\"error\":\"broken\"}\n", "broken")]
-    public async Task When_the_registry_gives_none_the_nodes_own_is_taken_and_the_task_says_so(int status, string answer, string reason)
+    public async Task A_failed_pull_falls_back_to_the_local_image_with_a_notice(int status, string answer, string reason)
     {
         registry = http => http.Json(answer, status);
         await using var runtime = RuntimeTasks.Runtime(engine.Client());
-        Assert.That(await runtime.PrepareAsync(Wanted(PullPolicy.Always, "app:1"), default), Is.EqualTo("c1"));
+        Assert.That(await runtime.PrepareAsync(TaskWith(PullPolicy.Always, "app:1"), default), Is.EqualTo("c1"));
         Assert.That(notices, Is.EqualTo(new[] { $"using the image already on this node because the pull failed: {reason}" }));
     }
 
     [Test]
-    public async Task A_registry_that_says_nothing_is_not_waited_for_when_the_node_has_an_image()
+    public async Task An_unresponsive_registry_is_skipped_when_the_node_has_the_image()
     {
         var time = new FakeTimeProvider();
         var asked = Signal();
@@ -96,63 +96,63 @@ public sealed class ImageSupplyTests
         };
         using var client = engine.Client();
         var supply = new ImageSupply(client, time);
-        var refreshing = supply.RefreshAsync(Wanted(PullPolicy.Always, "app:1"), default);
-        await asked.Task.WaitAsync(Patience);
+        var refreshing = supply.RefreshAsync(TaskWith(PullPolicy.Always, "app:1"), default);
+        await asked.Task.WaitAsync(Timeout);
         time.Advance(TimeSpan.FromSeconds(15));
-        await refreshing.WaitAsync(Patience);
-        await supply.RefreshAsync(Wanted(PullPolicy.Always, "other:1"), default).WaitAsync(Patience);
+        await refreshing.WaitAsync(Timeout);
+        await supply.RefreshAsync(TaskWith(PullPolicy.Always, "other:1"), default).WaitAsync(Timeout);
         Assert.That(Pulls, Is.EqualTo(1), "the next start does not wait for it");
         var silent = "using the image already on this node because the pull failed: the registry did not respond within 15 s";
         Assert.That(notices, Is.EqualTo(new[] { silent, silent }));
 
         time.Advance(TimeSpan.FromMinutes(1));
         registry = http => http.Response.WriteAsync(Pulled);
-        await supply.RefreshAsync(Wanted(PullPolicy.Always, "app:1"), default).WaitAsync(Patience);
+        await supply.RefreshAsync(TaskWith(PullPolicy.Always, "app:1"), default).WaitAsync(Timeout);
         Assert.That((Pulls, notices.Count), Is.EqualTo((2, 2)), "after a minute it is asked again");
     }
 
     [Test]
-    public async Task A_registry_that_has_begun_is_waited_for()
+    public async Task A_pull_that_has_reported_progress_is_awaited()
     {
         var time = new FakeTimeProvider();
-        var (asked, begin, goOn) = (Signal(), Signal(), Signal());
+        var (asked, begin, resume) = (Signal(), Signal(), Signal());
         registry = async http =>
         {
             asked.SetResult();
             await begin.Task;
             await http.Packets("{\"status\":\"Pulling from app\"}\n"u8.ToArray(), 1000);
-            await goOn.Task;
+            await resume.Task;
             await http.Response.WriteAsync("{\"errorDetail\":{\"message\":\"late\"},\"error\":\"late\"}\n");
         };
         using var client = engine.Client();
-        var refreshing = new ImageSupply(client, time).RefreshAsync(Wanted(PullPolicy.Always, "app:1"), default);
-        await asked.Task.WaitAsync(Patience);
+        var refreshing = new ImageSupply(client, time).RefreshAsync(TaskWith(PullPolicy.Always, "app:1"), default);
+        await asked.Task.WaitAsync(Timeout);
         time.Advance(TimeSpan.FromSeconds(10));
         begin.SetResult();
-        await time.UntilTimerAsync(TimeSpan.FromMinutes(2)); // from the first word to the next
+        await time.UntilTimerAsync(TimeSpan.FromMinutes(2)); // The timeout between progress messages.
         time.Advance(TimeSpan.FromMinutes(1));
-        goOn.SetResult();
-        await refreshing.WaitAsync(Patience);
+        resume.SetResult();
+        await refreshing.WaitAsync(Timeout);
         Assert.That(notices.Single(), Does.EndWith(": late"));
     }
 
     [Test]
-    public async Task Tasks_that_start_together_share_what_the_registry_says_after_they_came()
+    public async Task Concurrent_tasks_share_one_pull_that_starts_after_they_arrived()
     {
-        var (first, goOn) = (Signal(), Signal());
+        var (first, resume) = (Signal(), Signal());
         registry = async http =>
         {
             first.TrySetResult();
-            await goOn.Task;
+            await resume.Task;
             await http.Response.WriteAsync(Pulled);
         };
         using var client = engine.Client();
         var supply = new ImageSupply(client, TimeProvider.System);
-        var early = supply.RefreshAsync(Wanted(PullPolicy.Always, "app:1"), default);
-        await first.Task.WaitAsync(Patience);
-        var late = Enumerable.Range(0, 10).Select(_ => supply.RefreshAsync(Wanted(PullPolicy.Always, "app:1"), default)).ToArray();
-        goOn.SetResult();
-        await Task.WhenAll([early, .. late]).WaitAsync(Patience);
+        var early = supply.RefreshAsync(TaskWith(PullPolicy.Always, "app:1"), default);
+        await first.Task.WaitAsync(Timeout);
+        var late = Enumerable.Range(0, 10).Select(_ => supply.RefreshAsync(TaskWith(PullPolicy.Always, "app:1"), default)).ToArray();
+        resume.SetResult();
+        await Task.WhenAll([early, .. late]).WaitAsync(Timeout);
         Assert.That(Pulls, Is.EqualTo(2), "one that began before the others came may have read an older tag");
     }
 
@@ -160,6 +160,6 @@ public sealed class ImageSupplyTests
 
     private int Pulls => engine.Requests.Count(request => request.Contains("/images/create", StringComparison.Ordinal));
 
-    private RuntimeTask Wanted(PullPolicy policy, string image) =>
+    private RuntimeTask TaskWith(PullPolicy policy, string image) =>
         RuntimeTasks.Task("t1", new ContainerSpec { Image = image }) with { Pull = policy, Notify = notices.Enqueue };
 }

@@ -4,13 +4,13 @@ using Orchestrator.Tests.Support.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
-/// <summary>What an engine does with networks and created containers, as far as the runtime sees it.</summary>
+/// <summary>Fakes the engine's API for networks and created containers.</summary>
 internal sealed class NetworkedEngine
 {
     private readonly Lock _lock = new();
     private int _ids;
 
-    /// <summary>As they were sent, in this order.</summary>
+    /// <summary>The bodies of the create requests, in order.</summary>
     public List<JsonNode> Networks { get; } = [];
 
     public List<JsonNode> Containers { get; } = [];
@@ -18,7 +18,7 @@ internal sealed class NetworkedEngine
     /// <summary><c>NETWORK CONTAINER OPTIONS</c></summary>
     public List<string> Connects { get; } = [];
 
-    /// <summary>Answers in place of the engine when it returns true.</summary>
+    /// <summary>Intercepts each request. Returns true if it has sent the response.</summary>
     public Func<HttpContext, Task<bool>> Before { get; set; } = _ => Task.FromResult(false);
 
     public JsonNode? Network(string name) => Networks.Find(network => (string?)network["Name"] == name);

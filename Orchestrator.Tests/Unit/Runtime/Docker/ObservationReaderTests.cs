@@ -12,7 +12,7 @@ public sealed class ObservationReaderTests
     private const string Labels = """{"swarmnet.cluster.id":"cluster1","swarmnet.task.id":"t1"}""";
 
     [Test]
-    public void An_ended_container_tells_its_exit_code_and_times()
+    public void An_exited_container_reports_its_exit_code_and_times()
     {
         var seen = Inspect("""
             "State":{"Status":"exited","OOMKilled":true,"ExitCode":137,"Pid":0,
@@ -48,7 +48,7 @@ public sealed class ObservationReaderTests
     }
 
     [Test]
-    public void A_running_container_tells_health_and_bound_ports_once_for_both_ip_families()
+    public void A_running_container_reports_health_and_each_port_once_for_both_ip_families()
     {
         var seen = Inspect("""
             "State":{"Status":"running","Pid":7,"StartedAt":"2026-11-20T18:00:00Z","Health":{"Status":"starting"}},
@@ -66,7 +66,7 @@ public sealed class ObservationReaderTests
     }
 
     [Test]
-    public void A_port_that_is_bound_to_one_address_tells_it()
+    public void A_port_bound_to_one_address_reports_that_address()
     {
         var seen = Inspect("""
             "State":{"Status":"running"},
@@ -76,7 +76,7 @@ public sealed class ObservationReaderTests
     }
 
     [Test]
-    public void The_ports_that_an_image_listens_on_are_told()
+    public void Exposed_TCP_ports_are_reported()
     {
         var details = Parse($$$"""
             {"Id":"c1","State":{"Status":"running"},"Config":{"Labels":{{{Labels}}},
@@ -89,14 +89,14 @@ public sealed class ObservationReaderTests
     [TestCase("Up 3 minutes (unhealthy)", ContainerHealth.Unhealthy)]
     [TestCase("Up 1 second (health: starting)", ContainerHealth.Starting)]
     [TestCase("Up 3 minutes", ContainerHealth.None)]
-    public void The_lists_words_tell_health(string status, ContainerHealth health)
+    public void Health_is_parsed_from_the_list_status_text(string status, ContainerHealth health)
     {
         var summary = JsonSerializer.Deserialize<Engine.ContainerListResponse[]>($$"""[{"Id":"c1","State":"running","Status":"{{status}}","Labels":{{Labels}},"Ports":null}]""")!.Single();
         Assert.That(ObservationReader.Read(summary, RuntimeTasks.Cluster)!.Health, Is.EqualTo(health));
     }
 
     [Test]
-    public void A_terminal_is_told_by_a_label_because_the_list_does_not()
+    public void Tty_is_read_from_a_label_because_the_list_omits_it()
     {
         const string labels = """{"swarmnet.cluster.id":"cluster1","swarmnet.task.id":"t1","swarmnet.tty":"true"}""";
         var summary = JsonSerializer.Deserialize<Engine.ContainerListResponse[]>($$"""[{"Id":"c1","State":"running","Labels":{{labels}}}]""")!;
@@ -107,7 +107,7 @@ public sealed class ObservationReaderTests
     [TestCase("{}")]
     [TestCase("""{"swarmnet.cluster.id":"another","swarmnet.task.id":"t1"}""")]
     [TestCase("""{"swarmnet.cluster.id":"cluster1"}""")]
-    public void A_container_of_somebody_else_is_not_seen(string labels) =>
+    public void A_foreign_container_is_ignored_by_the_reader(string labels) =>
         Assert.That(Inspect("\"State\":{\"Status\":\"running\"}", labels), Is.Null);
 
     [TestCase("{}")]

@@ -4,22 +4,22 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
-/// <summary>What an engine was told.</summary>
+/// <summary>Normalizes the JSON that was sent to an engine.</summary>
 internal static class SentJson
 {
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    /// <summary>Leaves out what an engine takes for "not said": false, 0, and empty texts, lists and objects.</summary>
-    public static string Said(JsonNode? sent) => Meant(sent)?.ToJsonString(Plain) ?? "";
+    /// <summary>Omits values that an engine treats as unset: false, 0, and empty strings, lists and objects.</summary>
+    public static string Said(JsonNode? sent) => Prune(sent)?.ToJsonString(Plain) ?? "";
 
-    private static JsonNode? Meant(JsonNode? node)
+    private static JsonNode? Prune(JsonNode? node)
     {
         switch (node)
         {
             case JsonObject members:
-                var said = members.Select(member => KeyValuePair.Create(member.Key, Meant(member.Value)))
+                var kept = members.Select(member => KeyValuePair.Create(member.Key, Prune(member.Value)))
                     .Where(member => member.Value is not null).ToArray();
-                return said.Length == 0 ? null : new JsonObject(said);
+                return kept.Length == 0 ? null : new JsonObject(kept);
             case null or JsonArray { Count: 0 }:
                 return null;
             default:

@@ -6,7 +6,7 @@ using Orchestrator.Tests.Support.Runtime.Docker;
 
 namespace Orchestrator.Tests.Unit.Runtime.Docker;
 
-/// <summary>Starts that an engine refuses, in the words and statuses of its versions.</summary>
+/// <summary>Container start errors, with the messages and status codes of different engine versions.</summary>
 public sealed class StartRefusalTests
 {
     [TestCase(409, "cannot join network of a non running container: owner", "exited", TestName = "Until_27_the_owner_of_the_network_has_ended")]
@@ -14,22 +14,22 @@ public sealed class StartRefusalTests
     [TestCase(500, "failed to set up container networking: cannot join network namespace of a non running container: container /owner is exited",
         "exited", TestName = "From_28_on_the_owner_of_the_network_has_ended")]
     [TestCase(500, "failed to set up container networking: No such container: owner", null, TestName = "From_28_on_the_owner_of_the_network_is_gone")]
-    public async Task Who_shares_a_network_waits_for_its_owner(int status, string words, string? owner)
+    public async Task A_task_that_shares_a_network_waits_for_its_owner(int status, string message, string? owner)
     {
-        var e = await RefuseAsync(status, words, "\"NetworkMode\":\"container:owner\"", owner);
+        var e = await RefuseAsync(status, message, "\"NetworkMode\":\"container:owner\"", owner);
         Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.NotYet));
-        Assert.That(e.Message, Does.Contain(words));
+        Assert.That(e.Message, Does.Contain(message));
     }
 
     [TestCase("driver failed programming external connectivity on endpoint web (1f): Bind for 0.0.0.0:8080 failed: port is already allocated")]
     [TestCase("driver failed programming external connectivity on endpoint web (1f): Error starting userland proxy: listen tcp4 0.0.0.0:8080: bind: address already in use")]
     [TestCase("failed to set up container networking: driver failed programming external connectivity on endpoint web (1f): failed to bind host port for 0.0.0.0:8080:172.17.0.2:80/tcp: address already in use")]
     [TestCase("failed to set up container networking: driver failed programming external connectivity on endpoint web (1f): failed to bind host port 0.0.0.0:8080/tcp: address already in use")]
-    public async Task A_port_that_another_container_has_is_named_with_it(string words)
+    public async Task A_port_conflict_names_the_other_container(string message)
     {
-        var e = await RefuseAsync(500, words, Published(8080), owner: null);
+        var e = await RefuseAsync(500, message, Published(8080), owner: null);
         Assert.That(e.Failure, Is.EqualTo(RuntimeFailure.Rejected));
-        Assert.That(e.Message, Is.EqualTo($"host port 8080 is already in use on this node by container other: {words}"));
+        Assert.That(e.Message, Is.EqualTo($"host port 8080 is already in use on this node by container other: {message}"));
     }
 
     [Test]
@@ -43,11 +43,11 @@ public sealed class StartRefusalTests
     }
 
     [Test]
-    public async Task What_is_the_tasks_own_fault_is_told_in_the_engines_words()
+    public async Task An_error_caused_by_the_task_keeps_the_engines_message()
     {
-        const string words = "exec: \"nope\": executable file not found in $PATH";
-        var e = await RefuseAsync(400, words, Published(0), owner: null);
-        Assert.That((e.Failure, e.Message), Is.EqualTo((RuntimeFailure.Rejected, words)));
+        const string message = "exec: \"nope\": executable file not found in $PATH";
+        var e = await RefuseAsync(400, message, Published(0), owner: null);
+        Assert.That((e.Failure, e.Message), Is.EqualTo((RuntimeFailure.Rejected, message)));
     }
 
     [Test]
@@ -62,13 +62,13 @@ public sealed class StartRefusalTests
         "PortBindings":{"80/tcp":[{"HostIp":"","HostPort":"{{port}}"}]}
         """;
 
-    /// <param name="hostConfig">of the container that is started</param>
-    /// <param name="owner">state of the container "owner"; null: there is none</param>
+    /// <param name="hostConfig">HostConfig fields of the container to start.</param>
+    /// <param name="owner">State of the container "owner". Null if it does not exist.</param>
     private static async Task<RuntimeException> RefuseAsync(
-        int status, string words, string hostConfig, string? owner, string state = "created")
+        int status, string message, string hostConfig, string? owner, string state = "created")
     {
         await using var engine = await FakeEngine.StartAsync(context =>
-            HttpMethods.IsPost(context.Request.Method) ? context.Refuse(status, words)
+            HttpMethods.IsPost(context.Request.Method) ? context.Refuse(status, message)
             : context.Request.Path.Value!.Split('/')[2..] switch
             {
                 ["containers", "c1", "json"] => context.Json($$$"""

@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.Tests.Unit.Runtime.Processes;
 
-/// <summary>Which control groups tasks get, and what is written there: a directory with files stands for the kernel's.</summary>
+/// <summary>Task cgroups and their limits. A temporary directory fakes the cgroup file system.</summary>
 public sealed class CgroupTests
 {
     private static readonly ResourceLimits Limits = new() { MemoryBytes = 64 << 20, NanoCpus = 500_000_000 };
@@ -13,7 +13,7 @@ public sealed class CgroupTests
     public void TearDown() => _directory.Dispose();
 
     [Test]
-    public void A_limit_of_memory_leaves_no_swap_to_go_on_with()
+    public void A_memory_limit_disables_swap()
     {
         var group = Group("task", "memory.max", "memory.swap.max", "cpu.max");
         new TaskCgroup([$":{group}"]).Create(Limits);
@@ -40,7 +40,7 @@ public sealed class CgroupTests
     }
 
     [Test]
-    public void Where_systemd_rules_tasks_are_in_a_group_that_it_has_delegated()
+    public void Under_systemd_tasks_run_in_a_delegated_cgroup()
     {
         Group("", "cgroup.controllers", "cgroup.subtree_control");
         var scope = Group("system.slice/swarmnet-tasks.scope", "cgroup.subtree_control");
@@ -53,7 +53,7 @@ public sealed class CgroupTests
     }
 
     [Test]
-    public void Without_such_a_group_or_its_controllers_they_are_in_one_of_our_own()
+    public void Without_a_usable_delegated_cgroup_tasks_run_in_the_swarmnet_cgroup()
     {
         Group("", "cgroup.controllers", "cgroup.subtree_control");
         var locked = Group("locked");

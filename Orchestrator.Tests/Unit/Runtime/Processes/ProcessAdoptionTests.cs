@@ -43,7 +43,7 @@ public sealed class ProcessAdoptionTests
         var id = await _host.Runtime.PrepareAsync(
             ProcessHost.Shell($"mkfifo {gate}; echo up; read x <{gate}; echo $x; exit 6"), default);
 
-        // A process that starts the shim as a daemon does, with an open socket's stand-in, and is killed at once.
+        // Fakes a daemon that starts the shim and is then killed. Descriptor 9 stands in for an open socket.
         var start = new ProcessStartInfo("/bin/sh",
             ["-c", $"exec 9</etc/passwd; {ProcessHost.SelfPath} task-shim {_host.PathOf(id, "")} & echo $!; wait"])
         {
@@ -101,12 +101,12 @@ public sealed class ProcessAdoptionTests
     [Test]
     public async Task A_process_that_got_the_pid_of_a_task_is_neither_taken_for_it_nor_killed()
     {
-        using var stranger = Process.Start("sleep", "1000");
+        using var unrelated = Process.Start("sleep", "1000");
         try
         {
             var id = await _host.Runtime.PrepareAsync(ProcessHost.Shell("true"), default);
-            var start = ProcFiles.Read(stranger.Id)!.Value.StartTicks;
-            new RunRecord(stranger.Id, start - 1, stranger.Id, start - 1) { BootId = ProcFiles.BootId() }
+            var start = ProcFiles.Read(unrelated.Id)!.Value.StartTicks;
+            new RunRecord(unrelated.Id, start - 1, unrelated.Id, start - 1) { BootId = ProcFiles.BootId() }
                 .Save(_host.PathOf(id, "run"));
 
             var seen = await _host.Runtime.InspectAsync(id, default);
@@ -115,11 +115,11 @@ public sealed class ProcessAdoptionTests
 
             Assert.That(seen?.State, Is.EqualTo(ContainerState.Exited));
             Assert.That(seen?.ExitCode, Is.Null);
-            Assert.That(ProcessHost.Lives(stranger.Id), Is.True);
+            Assert.That(ProcessHost.Lives(unrelated.Id), Is.True);
         }
         finally
         {
-            stranger.Kill();
+            unrelated.Kill();
         }
     }
 

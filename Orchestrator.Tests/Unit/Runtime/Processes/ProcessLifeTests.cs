@@ -117,7 +117,7 @@ public sealed class ProcessLifeTests
     }
 
     [Test]
-    public async Task Prepare_and_start_do_their_work_once()
+    public async Task Prepare_and_start_are_idempotent()
     {
         var task = ProcessHost.Shell("echo started; sleep 1000");
         var id = await _host.Runtime.PrepareAsync(task, default);
@@ -251,8 +251,8 @@ public sealed class ProcessLifeTests
         var seen = await _host.RunAsync(
             "ls -l /proc/self/fd | wc -l; grep -E 'SigIgn|SigBlk' /proc/self/status | tr 8 0; umask");
 
-        // 0, 1, 2, the directory that ls reads, and the line with the total. The C library ignores its own two signals
-        // (the 8).
+        // 5 lines: descriptors 0, 1 and 2, the directory that ls reads, and the total.
+        // The C library ignores its two internal signals (the 8).
         Assert.That(await _host.LogAsync(seen.ContainerId), Is.EqualTo(
             "5\nSigBlk:\t0000000000000000\nSigIgn:\t0000000100000000\n0022\n"));
     }
@@ -275,7 +275,7 @@ public sealed class ProcessLifeTests
     }
 
     [Test]
-    public async Task A_health_check_tells_when_a_task_is_healthy_and_when_not()
+    public async Task A_health_check_reports_healthy_and_then_unhealthy()
     {
         var flag = Path.Combine(_host.DataDir, "sick");
         var id = await _host.StartAsync(ProcessHost.Container(new ContainerSpec

@@ -18,7 +18,7 @@ public sealed class ProcessLimitTests
     public async Task TearDown() => await _host.DisposeAsync();
 
     [Test]
-    public async Task A_task_that_takes_more_memory_than_its_limit_is_ended_for_it()
+    public async Task A_task_that_exceeds_its_memory_limit_is_OOM_killed()
     {
         RequireCgroups("memory");
         var task = ProcessHost.Shell("exec tail /dev/zero") with
@@ -48,7 +48,7 @@ public sealed class ProcessLimitTests
     }
 
     [Test]
-    public async Task The_cpu_limit_is_set_where_the_kernel_enforces_it_and_everything_of_it_goes_with_the_task()
+    public async Task The_cpu_limit_is_set_in_a_cgroup_that_is_removed_with_the_task()
     {
         RequireCgroups("cpu");
         var task = ProcessHost.Shell("sleep 1000") with { Limits = new ResourceLimits { NanoCpus = 500_000_000 } };
@@ -65,7 +65,7 @@ public sealed class ProcessLimitTests
     }
 
     [Test]
-    public async Task What_a_task_uses_is_summed_over_its_processes()
+    public async Task Task_usage_is_summed_over_its_processes()
     {
         var id = await _host.StartAsync(ProcessHost.Shell(
             "sleep 1000 & i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; echo done; wait"));

@@ -31,7 +31,7 @@ public sealed class ProcessLogTests
     }
 
     [Test]
-    public async Task A_long_line_comes_in_pieces_and_every_byte_of_it()
+    public async Task A_long_line_is_split_into_chunks_without_loss()
     {
         var id = (await _host.RunAsync("head -c 200000 /dev/zero | tr '\\0' x; echo")).ContainerId;
         var sizes = new List<int>();
@@ -123,7 +123,7 @@ public sealed class ProcessLogTests
     }
 
     [Test]
-    public async Task A_log_that_cannot_be_written_costs_lines_and_says_so()
+    public async Task An_unwritable_log_drops_lines_and_reports_their_count()
     {
         var directory = new TaskDirectory(_host.DataDir, "x");
         var plan = new ProcessPlan { TaskId = new TaskId("x"), ClusterId = ProcessHost.Cluster, Argv = ["x"] };

@@ -31,7 +31,7 @@ public sealed class ProcessPlannerTests
         Assert.That(ProgramPath.FromImage(image), Is.EqualTo(program));
 
     [Test]
-    public void An_unknown_program_is_rejected_with_the_way_out() =>
+    public void An_unknown_program_is_rejected_with_a_hint() =>
         Assert.That(Refusal(new ContainerSpec { Image = "no-such-image:3" }), Is.EqualTo(
             "no such program: no-such-image (the process runtime treats the image name as a program on the host; "
             + "start Docker to run containers)"));
@@ -56,14 +56,14 @@ public sealed class ProcessPlannerTests
     ];
 
     [TestCaseSource(nameof(Impossible))]
-    public void What_cannot_be_honoured_is_rejected_by_name(ContainerSpec spec, string word) =>
+    public void An_unsupported_setting_is_rejected_by_name(ContainerSpec spec, string word) =>
         Assert.That(Refusal(spec), Does.Contain(word));
 
     [TestCase("fluentd", "", "", "fluentd")]
     [TestCase("json-file", "max-size", "much", "max-size")]
     [TestCase("json-file", "max-file", "0", "max-file")]
     [TestCase("", "max-sighs", "3", "max-sighs")]
-    public void Log_settings_that_mean_nothing_are_rejected(string driver, string option, string value, string word)
+    public void Invalid_log_settings_are_rejected(string driver, string option, string value, string word)
     {
         var config = new DriverConfig
         {

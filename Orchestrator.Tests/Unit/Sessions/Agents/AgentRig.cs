@@ -10,7 +10,7 @@ namespace Orchestrator.Tests.Unit.Sessions.Agents;
 /// <summary>A whole agent on a fake runtime, with real connections to scripted managers.</summary>
 internal sealed class AgentRig : IAsyncDisposable
 {
-    private static readonly TimeSpan EndLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(20);
 
     private readonly TemporaryDirectory _directory = new();
     private readonly List<ScriptedManager> _managers = [];
@@ -36,7 +36,7 @@ internal sealed class AgentRig : IAsyncDisposable
 
     public FakeNodeNetwork Network { get; } = new();
 
-    /// <summary>The real time, as a host sees it whose clock may be set.</summary>
+    /// <summary>The host's clock: real time plus an adjustable offset.</summary>
     public SetClock Clock { get; } = new();
 
     public NodeIdentity ManagerIdentity => _managerIdentity;
@@ -52,7 +52,7 @@ internal sealed class AgentRig : IAsyncDisposable
 
     public int MaxStreams { get; init; } = 64;
 
-    /// <summary>Given to the daemon; set before the start.</summary>
+    /// <summary>The daemon's engine labels. Set them before starting the agent.</summary>
     public ImmutableSortedDictionary<string, string> EngineLabels { get; set; } = StringMap.Empty;
 
     public async Task<ScriptedManager> AddManagerAsync(int port = 0)
@@ -88,13 +88,13 @@ internal sealed class AgentRig : IAsyncDisposable
 
     public Agent Agent => _agent!;
 
-    /// <summary>The daemon ends; its tasks do not.</summary>
+    /// <summary>Stops the daemon. Its tasks keep running.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
         try
         {
-            await _run.WaitAsync(EndLimit);
+            await _run.WaitAsync(StopTimeout);
         }
         catch (OperationCanceledException)
         {
@@ -108,11 +108,11 @@ internal sealed class AgentRig : IAsyncDisposable
 
     internal sealed class SetClock : TimeProvider
     {
-        private long _error;
+        private long _offset;
 
-        public void Set(TimeSpan by) => Interlocked.Add(ref _error, by.Ticks);
+        public void Set(TimeSpan by) => Interlocked.Add(ref _offset, by.Ticks);
 
-        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + TimeSpan.FromTicks(Interlocked.Read(ref _error));
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + TimeSpan.FromTicks(Interlocked.Read(ref _offset));
     }
 
     public async ValueTask DisposeAsync()

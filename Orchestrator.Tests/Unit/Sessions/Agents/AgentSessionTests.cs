@@ -21,7 +21,7 @@ internal sealed class AgentSessionTests
     public async Task TearDown() => await _rig.DisposeAsync();
 
     [Test]
-    public async Task An_agent_greets_with_its_description_and_its_certificate()
+    public async Task An_agent_sends_its_description_and_certificate_on_connect()
     {
         var session = await ConnectAsync();
 
@@ -33,7 +33,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Labels_given_to_the_daemon_stand_above_those_of_the_engine_but_not_above_its_facts()
+    public async Task Daemon_labels_override_engine_labels_except_built_in_ones()
     {
         _rig.Runtime.EngineLabels = StringMap.Empty.Add("region", "us").Add("rack", "r1").Add("kernelversion", "6.1");
         _rig.EngineLabels = StringMap.Empty.Add("region", "eu").Add("kernelversion", "9").Add("storagedriver", "none");
@@ -45,7 +45,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task What_the_host_keeps_back_and_what_it_has_beside_the_runtime_is_told()
+    public async Task Reserved_and_generic_resources_are_reported()
     {
         var hello = await (await ConnectAsync()).HearAsync<AgentHello>();
         Assert.That(hello.Description.Reserved.MemoryBytes, Is.EqualTo(1 << 20));
@@ -82,7 +82,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task A_host_that_is_refused_as_a_clone_knows_it()
+    public async Task A_409_refusal_is_reported_as_a_cloned_host()
     {
         _manager.Refusal = 409;
         _rig.Start(_manager.Address);
@@ -92,7 +92,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Reports_gather_while_one_is_not_acknowledged()
+    public async Task Status_updates_are_batched_while_a_report_is_unacknowledged()
     {
         var session = await ConnectAsync();
         var tasks = Enumerable.Range(1, 50).Select(number => Assignments.Of(number)).ToArray();
@@ -119,10 +119,10 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Heartbeats_come_by_the_managers_period()
+    public async Task Heartbeats_use_the_period_that_the_manager_sets()
     {
         _manager.Settings = new SessionSettings { HeartbeatPeriod = TimeSpan.FromMilliseconds(50) };
-        await ConnectAsync(); // ended by the agent: its pings would be too slow for that period
+        await ConnectAsync(); // the agent closes this one: its ping interval is too long for that period
         var session = await _manager.SessionAsync();
 
         for (var beats = 0; beats < 5; beats++)
@@ -158,7 +158,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task What_managers_say_of_networks_is_taken_and_acknowledged_when_it_is_in_force()
+    public async Task A_network_set_is_acknowledged_once_it_is_applied()
     {
         _rig.Network.IsQuick = false;
         var session = await ConnectAsync();
@@ -171,7 +171,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task A_set_of_networks_that_does_not_fit_makes_the_agent_reconnect()
+    public async Task An_out_of_sequence_network_set_makes_the_agent_reconnect()
     {
         var session = await ConnectAsync();
         await session.SendAsync(new NetworkSet { AppliesTo = 1, ResultsIn = 2 });
@@ -181,7 +181,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Managers_that_say_nothing_of_networks_hear_nothing_of_them_and_news_of_the_node_at_once()
+    public async Task Without_a_network_set_the_agent_sends_description_changes_but_no_network_receipt()
     {
         var session = await ConnectAsync();
         await session.HearAsync<AgentHello>();
@@ -192,7 +192,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Cut_off_tasks_go_on_and_what_happened_meanwhile_is_reported()
+    public async Task Tasks_keep_running_while_disconnected_and_exits_are_reported_later()
     {
         var session = await ConnectAsync();
         await session.SendAsync(Assignments.Complete(1, Assignments.Of(1), Assignments.Of(2)));
@@ -224,7 +224,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Another_manager_takes_over_also_one_that_only_a_session_has_named()
+    public async Task The_agent_fails_over_to_a_manager_from_the_session_settings()
     {
         var second = await _rig.AddManagerAsync();
         _manager.Settings = new SessionSettings { Managers = [_manager.Address, second.Address] };
@@ -239,7 +239,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task A_restarted_agent_takes_its_tasks_up_and_finds_the_managers_again()
+    public async Task A_restarted_agent_adopts_its_tasks_and_reconnects()
     {
         _manager.Settings = new SessionSettings { Managers = [_manager.Address] };
         var session = await ConnectAsync();
@@ -270,7 +270,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task A_damaged_file_of_assignments_is_no_obstacle()
+    public async Task The_agent_connects_despite_a_corrupt_assignments_file()
     {
         await File.WriteAllBytesAsync(Path.Combine(_rig.DirectoryPath, "assignments"), [0xc1, 0xff]);
 
@@ -278,7 +278,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task A_former_leader_is_not_obeyed_not_even_after_a_restart_but_a_new_incarnation_is()
+    public async Task A_stale_term_is_rejected_even_after_a_restart_but_a_new_incarnation_is_accepted()
     {
         _manager.Settings = new SessionSettings { Incarnation = 7, Term = 5 };
         var session = await ConnectAsync();
@@ -303,24 +303,24 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task An_engine_that_stops_marks_the_node_and_its_return_too()
+    public async Task An_engine_outage_and_its_recovery_are_reported()
     {
         var session = await ConnectAsync();
-        var isAway = true;
-        _rig.Runtime.Before = (_, _) => Volatile.Read(ref isAway)
+        var isUnreachable = true;
+        _rig.Runtime.Before = (_, _) => Volatile.Read(ref isUnreachable)
             ? throw new RuntimeException(RuntimeFailure.Unavailable, "the engine does not answer")
             : Task.CompletedTask;
 
         var away = await session.HearAsync<AgentDescription>();
         Assert.That(away.Description.RuntimeError, Is.EqualTo("the engine does not answer"));
         Assert.That(away.Description.EngineVersion, Is.EqualTo("1.0"), "what was known stays");
-        Volatile.Write(ref isAway, false);
+        Volatile.Write(ref isUnreachable, false);
 
         Assert.That((await session.HearAsync<AgentDescription>()).Description.RuntimeError, Is.Empty);
     }
 
     [Test]
-    public async Task A_removed_node_is_told_and_does_not_come_back()
+    public async Task A_removed_node_is_notified_and_stops_its_tasks()
     {
         var session = await ConnectAsync();
         await session.SendAsync(Assignments.Complete(1, Assignments.Of()));
@@ -348,7 +348,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task A_clock_that_is_set_back_does_not_silence_the_agent()
+    public async Task Heartbeats_continue_when_the_clock_is_set_back()
     {
         _manager.Settings = new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(1) };
         _rig.Start(_manager.Address);
@@ -380,7 +380,7 @@ internal sealed class AgentSessionTests
     }
 
     [Test]
-    public async Task Before_all_tasks_are_stopped_the_managers_hear_that_they_take_no_new_connections()
+    public async Task Tasks_are_reported_unready_before_a_leaving_node_stops_them()
     {
         var session = await ConnectAsync();
         await session.SendAsync(Assignments.Complete(1, Assignments.Networked()));

@@ -24,7 +24,7 @@ internal sealed class LeaderHintTests
     public async Task TearDown() => await _rig.DisposeAsync();
 
     [Test]
-    public async Task An_agent_finds_the_leader_by_what_another_manager_says()
+    public async Task An_agent_follows_the_leader_hint_of_a_follower()
     {
         _rig.Start(_follower.Address);
 
@@ -73,7 +73,7 @@ internal sealed class LeaderHintTests
     }
 
     [Test]
-    public async Task A_manager_that_says_nothing_does_not_keep_an_agent_from_the_others()
+    public async Task An_agent_skips_an_unresponsive_manager()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();

@@ -5,17 +5,17 @@ using Orchestrator.Tests.Support.Sessions.Agents;
 
 namespace Orchestrator.Tests.Unit.Sessions.Agents;
 
-/// <summary>Who leads is heard from other managers, long before a lost leader's pings stay away.</summary>
+/// <summary>An agent learns of a new leader from other managers, long before pings to the old one time out.</summary>
 [TestFixture]
 [CancelAfter(60_000)]
 internal sealed class LeaderWatchTests
 {
     private const ulong Term = 5;
 
-    /// <summary>So that no ping and no heartbeat has a part in it.</summary>
+    /// <summary>Long enough that no ping or heartbeat occurs during a test.</summary>
     private static readonly TimeSpan NoPing = TimeSpan.FromMinutes(10);
 
-    private Channel<Question> _asked = null!;
+    private Channel<LeaderPoll> _polls = null!;
     private AgentRig _rig = null!;
     private ScriptedManager _first = null!;
     private ScriptedManager _second = null!;
@@ -24,12 +24,12 @@ internal sealed class LeaderWatchTests
     [SetUp]
     public async Task SetUp()
     {
-        _asked = Channel.CreateBounded<Question>(100);
+        _polls = Channel.CreateBounded<LeaderPoll>(100);
         _rig = new AgentRig();
         _first = await _rig.AddManagerAsync();
         _second = await _rig.AddManagerAsync();
         _relay = new Relay(_first.Address);
-        _second.Other = AskedAsync;
+        _second.Other = HandlePollAsync;
         _first.Settings = new SessionSettings
         {
             HeartbeatPeriod = NoPing, Term = Term, Managers = [_relay.Address, _second.Address],
@@ -44,15 +44,15 @@ internal sealed class LeaderWatchTests
     }
 
     [Test]
-    public async Task A_leader_that_is_lost_without_a_word_is_left_as_soon_as_another_leads()
+    public async Task An_agent_leaves_an_unresponsive_leader_as_soon_as_another_is_elected()
     {
         await ConnectAsync();
-        var question = await NextQuestionAsync();
-        Assert.That(question.Query, Is.EqualTo($"?{ClusterPaths.AfterTerm}={Term}"));
+        var poll = await NextPollAsync();
+        Assert.That(poll.Query, Is.EqualTo($"?{ClusterPaths.AfterTerm}={Term}"));
         _relay.Freeze();
         _second.Settings = _first.Settings with { Term = Term + 1 }; // the agent refuses a leader of an earlier term
 
-        question.Answer.SetResult(new LeaderNotice { Term = Term + 1, Address = _second.Address });
+        poll.Answer.SetResult(new LeaderNotice { Term = Term + 1, Address = _second.Address });
 
         await (await _second.SessionAsync()).HearAsync<AgentHello>();
         await _relay.AgentHungUp.WaitAsync(TimeSpan.FromSeconds(20));
@@ -63,11 +63,11 @@ internal sealed class LeaderWatchTests
     public async Task A_leader_of_no_later_term_is_not_followed(ulong term)
     {
         var session = await ConnectAsync();
-        var question = await NextQuestionAsync();
+        var poll = await NextPollAsync();
 
-        question.Answer.SetResult(new LeaderNotice { Term = term, Address = _second.Address });
+        poll.Answer.SetResult(new LeaderNotice { Term = term, Address = _second.Address });
 
-        await NextQuestionAsync();
+        await NextPollAsync();
         await session.SendAsync(Tests.Support.Builders.Assignments.Complete(1, Tests.Support.Builders.Assignments.Of()));
         await session.HearAsync<AgentStatusReport>();
     }
@@ -77,39 +77,39 @@ internal sealed class LeaderWatchTests
     public async Task What_is_no_address_is_not_followed(string address)
     {
         var session = await ConnectAsync();
-        var question = await NextQuestionAsync();
+        var poll = await NextPollAsync();
 
-        question.Answer.SetResult(new LeaderNotice { Term = Term + 1, Address = address });
+        poll.Answer.SetResult(new LeaderNotice { Term = Term + 1, Address = address });
 
-        await NextQuestionAsync();
+        await NextPollAsync();
         Assert.That(session.Ended.IsCompleted, Is.False);
     }
 
     [Test]
-    public async Task A_manager_that_cannot_say_who_leads_costs_no_session()
+    public async Task A_failed_leader_poll_does_not_end_the_session()
     {
         _second.Other = async context =>
         {
-            await _asked.Writer.WriteAsync(new Question(""));
+            await _polls.Writer.WriteAsync(new LeaderPoll(""));
             context.Response.StatusCode = StatusCodes.Status404NotFound;
         };
         var session = await ConnectAsync();
-        await NextQuestionAsync();
-        await NextQuestionAsync();
+        await NextPollAsync();
+        await NextPollAsync();
 
         Assert.That(session.Ended.IsCompleted, Is.False);
     }
 
     [Test]
-    public async Task An_end_of_the_session_ends_the_question_too()
+    public async Task Ending_the_session_cancels_the_leader_poll()
     {
         var session = await ConnectAsync();
-        var question = await NextQuestionAsync();
+        var poll = await NextPollAsync();
 
         await _rig.StopAsync();
 
         await session.Ended.WaitAsync(TimeSpan.FromSeconds(20));
-        await question.GivenUp.Task.WaitAsync(TimeSpan.FromSeconds(20));
+        await poll.GivenUp.Task.WaitAsync(TimeSpan.FromSeconds(20));
     }
 
     private async Task<RunningManager> ConnectAsync()
@@ -118,23 +118,23 @@ internal sealed class LeaderWatchTests
         return await _first.SessionAsync();
     }
 
-    private async Task<Question> NextQuestionAsync()
+    private async Task<LeaderPoll> NextPollAsync()
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
-        return await _asked.Reader.ReadAsync(limit.Token);
+        return await _polls.Reader.ReadAsync(limit.Token);
     }
 
-    private async Task AskedAsync(HttpContext context)
+    private async Task HandlePollAsync(HttpContext context)
     {
         Assert.That(context.Request.Path.Value, Is.EqualTo(ClusterPaths.Leader));
-        var question = new Question(context.Request.QueryString.Value!);
-        context.RequestAborted.Register(() => question.GivenUp.TrySetResult());
-        await _asked.Writer.WriteAsync(question);
-        var answer = await question.Answer.Task.WaitAsync(context.RequestAborted);
+        var poll = new LeaderPoll(context.Request.QueryString.Value!);
+        context.RequestAborted.Register(() => poll.GivenUp.TrySetResult());
+        await _polls.Writer.WriteAsync(poll);
+        var answer = await poll.Answer.Task.WaitAsync(context.RequestAborted);
         await context.Response.Body.WriteAsync(RecordSerializer.Serialize(answer), context.RequestAborted);
     }
 
-    private sealed record Question(string Query)
+    private sealed record LeaderPoll(string Query)
     {
         public TaskCompletionSource<LeaderNotice> Answer { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);

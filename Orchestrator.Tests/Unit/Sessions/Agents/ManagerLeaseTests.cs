@@ -20,7 +20,7 @@ internal sealed class ManagerLeaseTests
     public void TearDown() => File.Delete(_path);
 
     [Test]
-    public void It_counts_from_the_question_and_not_from_its_answer()
+    public void The_lease_counts_from_the_request_and_not_from_the_response()
     {
         var lease = New();
         Assert.That(lease.IsOver, "nobody has answered yet");
@@ -33,7 +33,7 @@ internal sealed class ManagerLeaseTests
     }
 
     [Test]
-    public void A_receipt_for_something_else_or_of_an_earlier_session_is_no_answer()
+    public void An_unrelated_or_stale_receipt_does_not_renew_the_lease()
     {
         var lease = New();
         lease.Asked(3);
@@ -44,7 +44,7 @@ internal sealed class ManagerLeaseTests
     }
 
     [Test]
-    public void A_daemon_that_starts_again_knows_the_last_answer_and_one_after_a_start_of_the_host_has_none()
+    public void The_lease_survives_a_daemon_restart_but_not_a_reboot()
     {
         var first = New();
         first.Asked(1);
@@ -58,7 +58,7 @@ internal sealed class ManagerLeaseTests
     }
 
     [Test]
-    public void Managers_are_asked_four_times_within_it_and_only_where_somebody_needs_the_answers()
+    public void The_lease_is_renewed_four_times_per_period_and_only_while_needed()
     {
         var lease = New();
         Assert.That(lease.DueIn(), Is.Null);

@@ -8,7 +8,7 @@ internal sealed class ManagerRosterTests
     [Test]
     public void Delays_double_from_100_ms_to_8_s()
     {
-        var roster = Patient("a:1");
+        var roster = WithLongHeartbeat("a:1");
 
         var delays = Enumerable.Range(0, 9).Select(_ => roster.Failed(0).TotalMilliseconds);
 
@@ -41,7 +41,7 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void No_delay_is_longer_than_a_heartbeat_so_that_a_manager_that_is_back_hears_of_its_nodes_in_time()
+    public void The_reconnect_delay_is_capped_at_the_heartbeat_period()
     {
         var roster = new ManagerRoster(["a:1"]);
         roster.Learn(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(1) });
@@ -62,7 +62,7 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void The_one_that_answers_comes_first_then_those_that_a_session_names_then_those_that_were_given()
+    public void Managers_are_ordered_last_connected_then_learned_then_configured()
     {
         var roster = new ManagerRoster(["old:1", "b:1"]);
         roster.Failed(0);
@@ -75,7 +75,7 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void After_a_start_the_managers_that_were_given_come_first()
+    public void After_a_start_the_configured_managers_come_first()
     {
         var roster = new ManagerRoster(["own:1"]);
 
@@ -85,7 +85,7 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void Managers_that_were_heard_of_are_tried_until_a_session_names_others()
+    public void Previously_known_managers_are_tried_until_a_session_lists_others()
     {
         var roster = new ManagerRoster(["own:1"], "own:1", "a:1");
 
@@ -131,7 +131,7 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void A_hint_that_leads_nowhere_is_forgotten()
+    public void An_unreachable_leader_hint_is_dropped()
     {
         var roster = new ManagerRoster(["a:1", "b:1"]);
         roster.Deferred("dead:1");
@@ -141,9 +141,9 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void While_managers_answer_that_none_leads_the_pauses_stay_short_for_a_while()
+    public void Backoff_grows_slowly_while_managers_report_no_leader()
     {
-        var roster = Patient("a:1", "b:1", "dead:1");
+        var roster = WithLongHeartbeat("a:1", "b:1", "dead:1");
         var pauses = new List<double>();
         for (var time = 0; time < 200; time++)
         {
@@ -159,9 +159,9 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void When_nobody_answers_any_more_the_pauses_are_long()
+    public void Backoff_is_long_when_no_manager_responds()
     {
-        var roster = Patient("a:1");
+        var roster = WithLongHeartbeat("a:1");
         roster.Deferred("");
         for (var time = 0; time < 10; time++)
             roster.Failed(0);
@@ -170,7 +170,7 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void A_manager_that_does_not_answer_costs_half_a_second_while_others_are_known()
+    public void The_connect_timeout_starts_at_half_a_second_with_several_managers()
     {
         var alone = new ManagerRoster(["a:1"]);
         var roster = new ManagerRoster(["a:1", "b:1"]);
@@ -186,7 +186,7 @@ internal sealed class ManagerRosterTests
     }
 
     [Test]
-    public void A_success_starts_the_delays_anew()
+    public void A_successful_connection_resets_the_backoff()
     {
         var roster = new ManagerRoster(["a:1"]);
         for (var time = 0; time < 8; time++)
@@ -202,7 +202,7 @@ internal sealed class ManagerRosterTests
     [TestCase(7UL, 4UL, true)]
     [TestCase(8UL, 1UL, false)]
     [TestCase(0UL, 0UL, false)]
-    public void Who_led_before_the_leader_that_was_heard_last_is_known_by_its_term(ulong incarnation, ulong term, bool isFormer)
+    public void A_former_leader_is_recognized_by_its_term(ulong incarnation, ulong term, bool isFormer)
     {
         var roster = new ManagerRoster(["a:1"]);
         roster.Learn(new SessionSettings { Incarnation = 7, Term = 5 });
@@ -220,7 +220,7 @@ internal sealed class ManagerRosterTests
         Assert.That(roster.Failed(0.5), Is.GreaterThan(TimeSpan.Zero));
     }
 
-    private static ManagerRoster Patient(params ImmutableArray<string> managers)
+    private static ManagerRoster WithLongHeartbeat(params ImmutableArray<string> managers)
     {
         var roster = new ManagerRoster(managers);
         roster.Learn(new SessionSettings { HeartbeatPeriod = TimeSpan.FromSeconds(30) });

@@ -17,7 +17,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Sessions.Agents;
 
-/// <summary>The managers' side of the agent protocol on a real socket; the test says what it answers.</summary>
+/// <summary>The manager side of the agent protocol on a real socket. The test scripts the responses.</summary>
 internal sealed class ScriptedManager : IAsyncDisposable
 {
     private readonly Channel<RunningManager> _sessions = Channel.CreateBounded<RunningManager>(100);
@@ -32,10 +32,10 @@ internal sealed class ScriptedManager : IAsyncDisposable
 
     public ConcurrentDictionary<string, ConcurrentQueue<LogLine>> Logs { get; } = new();
 
-    /// <summary>Log calls that have ended, one way or the other.</summary>
+    /// <summary>The outcome of each finished log stream.</summary>
     public ConcurrentDictionary<string, string> LogEnds { get; } = new();
 
-    /// <summary>Answers the other paths: join, renew, leave, CA.</summary>
+    /// <summary>Handles the other paths: join, renew, leave, CA.</summary>
     public Func<HttpContext, Task> Other { get; set; } = context =>
     {
         context.Response.StatusCode = StatusCodes.Status404NotFound;
@@ -45,10 +45,10 @@ internal sealed class ScriptedManager : IAsyncDisposable
     /// <summary>When not null, sessions are refused with this status.</summary>
     public int? Refusal { get; set; }
 
-    /// <summary>Said with a refusal; null = nothing.</summary>
+    /// <summary>The leader hint sent with a refusal; null: no hint.</summary>
     public string? Leader { get; set; }
 
-    /// <summary>Sessions that were refused.</summary>
+    /// <summary>The number of refused sessions.</summary>
     public int Refused => Volatile.Read(ref _refused);
 
     public static async Task<ScriptedManager> StartAsync(NodeIdentity identity, int port = 0)
@@ -73,7 +73,7 @@ internal sealed class ScriptedManager : IAsyncDisposable
         return manager;
     }
 
-    /// <summary>The next session an agent opens, greeted already.</summary>
+    /// <summary>The next session that an agent opens. Its settings are already sent.</summary>
     public async Task<RunningManager> SessionAsync()
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
@@ -130,36 +130,36 @@ internal sealed class ScriptedManager : IAsyncDisposable
     }
 }
 
-/// <summary>One session as its manager sees it.</summary>
+/// <summary>The manager side of one agent session.</summary>
 internal sealed class RunningManager(HttpContext context)
 {
-    private readonly Channel<AgentMessage> _heard = Channel.CreateBounded<AgentMessage>(10_000);
+    private readonly Channel<AgentMessage> _received = Channel.CreateBounded<AgentMessage>(10_000);
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _close = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public PeerIdentity? Peer { get; } = PeerIdentity.Of(context.Connection.ClientCertificate);
 
-    /// <summary>What it said first.</summary>
+    /// <summary>The first message sent to the agent.</summary>
     public required SessionSettings Greeting { get; init; }
 
-    /// <summary>The agent has ended it.</summary>
+    /// <summary>Completes when the session ends.</summary>
     public Task Ended => _ended.Task;
 
     public async Task SendAsync(ManagerMessage message) =>
         await FrameStream.WriteFrameAsync(context.Response.Body, message, CancellationToken.None);
 
-    /// <summary>The next message of that kind; others are passed over.</summary>
+    /// <summary>Receives the next matching message and skips the others.</summary>
     public async Task<T> HearAsync<T>(Func<T, bool>? wanted = null) where T : AgentMessage
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(20));
         while (true)
         {
-            if (await _heard.Reader.ReadAsync(limit.Token) is T message && wanted?.Invoke(message) != false)
+            if (await _received.Reader.ReadAsync(limit.Token) is T message && wanted?.Invoke(message) != false)
                 return message;
         }
     }
 
-    /// <summary>Reads reports, and acknowledges them, until one says this of the task.</summary>
+    /// <summary>Reads and acknowledges reports until one has the task in this state.</summary>
     public async Task<TaskStatus> HearAsync(TaskId task, TaskState state)
     {
         while (true)
@@ -172,10 +172,10 @@ internal sealed class RunningManager(HttpContext context)
         }
     }
 
-    /// <summary>The manager dies: the connection is cut.</summary>
+    /// <summary>Drops the connection, as a manager crash would.</summary>
     public void Abort() => context.Abort();
 
-    /// <summary>The manager ends the session in good order.</summary>
+    /// <summary>Closes the session gracefully.</summary>
     public void Close() => _close.TrySetResult();
 
     public async Task ListenAsync()
@@ -196,7 +196,7 @@ internal sealed class RunningManager(HttpContext context)
         {
             while (await FrameStream.ReadFrameAsync<AgentMessage>(
                 context.Request.Body, 1 << 24, context.RequestAborted) is { } message)
-                await _heard.Writer.WriteAsync(message);
+                await _received.Writer.WriteAsync(message);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

@@ -8,7 +8,7 @@ internal sealed class StatusOutboxTests
     private readonly FakeTimeProvider _clock = new();
 
     [Test]
-    public void While_a_report_waits_for_its_receipt_the_newest_of_each_task_gathers()
+    public void Updates_are_coalesced_per_task_while_a_report_is_unacknowledged()
     {
         var outbox = new StatusOutbox(_clock);
         Put(outbox, 1, TaskState.Ready);
@@ -24,7 +24,7 @@ internal sealed class StatusOutboxTests
     }
 
     [Test]
-    public void What_was_sent_without_receipt_is_sent_again_in_the_next_session_unless_there_is_newer()
+    public void Unacknowledged_updates_are_resent_in_the_next_session_unless_superseded()
     {
         var outbox = new StatusOutbox(_clock);
         Put(outbox, 1, TaskState.Running);
@@ -66,7 +66,7 @@ internal sealed class StatusOutboxTests
     }
 
     [Test]
-    public void A_state_on_the_way_is_told_only_when_the_next_does_not_come_soon()
+    public void A_transient_state_is_reported_only_after_a_delay()
     {
         var outbox = new StatusOutbox(_clock);
         Put(outbox, 1, TaskState.Preparing);
@@ -83,7 +83,7 @@ internal sealed class StatusOutboxTests
     }
 
     [Test]
-    public void A_state_that_matters_takes_those_on_the_way_along()
+    public void A_non_transient_state_flushes_pending_transient_states()
     {
         var outbox = new StatusOutbox(_clock);
         Put(outbox, 1, TaskState.Preparing);

@@ -3,23 +3,23 @@ using Orchestrator.NodeAgent.Usage;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>An agent looks for the manager that leads, and tells it what it has to tell.</summary>
+/// <summary>A simulated agent's connection logic: finds the leader and sends it heartbeats and reports.</summary>
 internal sealed class AgentSessions
 {
-    private static readonly TimeSpan GreetingLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(10);
 
     private readonly SimulatedCluster _cluster;
-    private readonly AgentLife _agent;
+    private readonly AgentProcess _agent;
     private readonly StatusOutbox _outbox;
     private readonly ManagerRoster _roster;
     private readonly MemoryMonitor _memory = new(new FreeSpaceThreshold(Percent: 3, long.MaxValue));
     private Link? _link;
-    private bool _isGreeted;
-    private bool _speaksSoon;
+    private bool _hasSession;
+    private bool _isReportPending;
     private int _missedPings;
     private ulong _version;
 
-    public AgentSessions(SimulatedCluster cluster, AgentLife agent, StatusOutbox outbox)
+    public AgentSessions(SimulatedCluster cluster, AgentProcess agent, StatusOutbox outbox)
     {
         (_cluster, _agent, _outbox) = (cluster, agent, outbox);
         _roster = new ManagerRoster([.. cluster.ManagerAddresses]);
@@ -31,7 +31,7 @@ internal sealed class AgentSessions
 
     public SessionSettings Settings => _roster.Settings;
 
-    public bool IsConnected => _isGreeted && _link!.Carries;
+    public bool IsConnected => _hasSession && _link!.Carries;
 
     private NodeDescription Description => _agent.Host.Description.WithMemoryPressure(_memory.Pressure);
 
@@ -45,26 +45,26 @@ internal sealed class AgentSessions
         _roster.Succeeded();
         _roster.Learn(settings);
         _agent.SaveSoon();
-        (_isGreeted, _version, _missedPings) = (true, 0, 0);
+        (_hasSession, _version, _missedPings) = (true, 0, 0);
         _outbox.Restart();
-        Say(new AgentHello { Description = Description });
-        SpeakSoon();
-        Beat(_link!);
+        Send(new AgentHello { Description = Description });
+        ScheduleStatusReport();
+        ScheduleHeartbeat(_link!);
     }
 
-    /// <param name="leader">address of who leads, as the manager says; empty when it does not know</param>
+    /// <param name="leader">The manager's leader hint; empty if it knows no leader.</param>
     public void Lost(Link link, string leader)
     {
         if (link != _link)
             return;
         link.CloseFromAgent();
-        (_link, _isGreeted) = (null, false);
+        (_link, _hasSession) = (null, false);
         if (leader.Length > 0)
             _roster.Deferred(leader);
         _agent.After(_roster.Failed(_cluster.Random.NextDouble()), Connect);
     }
 
-    /// <summary>A set that does not follow the last one ends the session.</summary>
+    /// <summary>Accepts an assignment set. An out-of-sequence set ends the session.</summary>
     public bool Takes(AssignmentSet set)
     {
         if (!set.Follows(_version))
@@ -79,25 +79,25 @@ internal sealed class AgentSessions
     /// <returns>false without a session</returns>
     public bool TrySay(AgentMessage message)
     {
-        if (_isGreeted)
-            Say(message);
-        return _isGreeted;
+        if (_hasSession)
+            Send(message);
+        return _hasSession;
     }
 
-    public void SpeakSoon()
+    public void ScheduleStatusReport()
     {
-        if (_speaksSoon || !_isGreeted)
+        if (_isReportPending || !_hasSession)
             return;
-        _speaksSoon = true;
+        _isReportPending = true;
         _agent.After(_outbox.DueIn() ?? TimeSpan.Zero, () =>
         {
-            _speaksSoon = false;
-            if (!_isGreeted)
+            _isReportPending = false;
+            if (!_hasSession)
                 return;
             if (_outbox.Take() is { } report)
-                Say(report);
+                Send(report);
             if (_outbox.DueIn() is not null)
-                SpeakSoon();
+                ScheduleStatusReport();
         });
     }
 
@@ -112,21 +112,21 @@ internal sealed class AgentSessions
         var link = _link = new Link(_cluster, _agent, manager);
         link.Call(() =>
         {
-            // Who has no row yet has not joined.
+            // A node that is not in the store has not joined yet.
             if (manager.Office is { } office && office.State.Node(link.Node) is not null)
                 office.Sessions.Open(link);
             else
                 link.ToAgent(agent => agent.Lost(link, manager.Leader));
         });
-        _agent.After(GreetingLimit, () =>
+        _agent.After(HandshakeTimeout, () =>
         {
-            if (!_isGreeted)
+            if (!_hasSession)
                 Lost(link, "");
         });
     }
 
-    /// <summary>A manager that is lost without a word is noticed after two pings.</summary>
-    private void Beat(Link link) => _agent.After(Defaults.HeartbeatPeriod / 2, () =>
+    /// <summary>Sends heartbeats. Two missed pings end the connection.</summary>
+    private void ScheduleHeartbeat(Link link) => _agent.After(Defaults.HeartbeatPeriod / 2, () =>
     {
         if (link != _link)
             return;
@@ -136,20 +136,20 @@ internal sealed class AgentSessions
             Lost(link, "");
             return;
         }
-        Say(new AgentHeartbeat());
-        Beat(link);
+        Send(new AgentHeartbeat());
+        ScheduleHeartbeat(link);
     });
 
     private void Sample() => _agent.After(SimulatedUsage.Period, () =>
     {
         var (report, before) = (_cluster.Usage.ReportOf(_agent.Host), _memory.Pressure);
         var shortage = _memory.Observe(Host.Memory, Host.Memory - (long)report.Host!.Value.Memory, _agent.Host.Clock.GetElapsedTime(0));
-        if (_isGreeted && _memory.Pressure != before)
-            Say(new AgentDescription { Description = Description });
-        if (_isGreeted)
-            Say(report with { MemoryShortage = shortage });
+        if (_hasSession && _memory.Pressure != before)
+            Send(new AgentDescription { Description = Description });
+        if (_hasSession)
+            Send(report with { MemoryShortage = shortage });
         Sample();
     });
 
-    private void Say(AgentMessage message) => _link!.ToManager(session => session.Hear(message));
+    private void Send(AgentMessage message) => _link!.ToManager(session => session.Hear(message));
 }

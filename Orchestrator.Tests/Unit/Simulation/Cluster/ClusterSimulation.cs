@@ -3,18 +3,18 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>One seed: a cluster in a bad world, where nothing wrong may happen; then in a good one, where all must come right.</summary>
+/// <summary>Runs one seed: checks safety while faults are injected, then convergence after they are healed.</summary>
 internal static class ClusterSimulation
 {
     /// <summary>How many events the report of a failure shows; <c>EVENTS=n</c> shows more.</summary>
-    private static readonly int ToldEvents =
+    private static readonly int ShownEvents =
         int.Parse(Environment.GetEnvironmentVariable("EVENTS") ?? "400", CultureInfo.InvariantCulture);
 
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(20);
-    private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
-    /// <returns>what was found, with the last events; null when no rule was broken</returns>
+    /// <returns>The failure with the last events; null if no invariant was violated.</returns>
     /// <param name="scenario">adds loads, controllers and rules before the cluster begins; called again to trace a failure</param>
     /// <param name="hosts">null for a random number</param>
     public static string? Failure(int seed, Action<SimulatedCluster>? scenario = null, int? hosts = null) =>
@@ -33,12 +33,12 @@ internal static class ClusterSimulation
             RunFor(cluster, cluster.TimeUntilHealing ?? TimeSpan.FromSeconds(cluster.Random.Next(60, 400)));
             cluster.Heal();
             return Missing(cluster) is { } missing
-                ? Report(cluster, seed, $"{Patience.TotalMinutes} minutes after everything was healed: {missing}")
+                ? Report(cluster, seed, $"{Timeout.TotalMinutes} minutes after everything was healed: {missing}")
                 : null;
         }
         catch (Exception e)
         {
-            // Whatever is thrown is a find, of whatever type it is.
+            // An exception of any type counts as a failure.
             return Report(cluster, seed, e is SafetyViolation ? e.Message : e.ToString());
         }
         finally
@@ -49,12 +49,12 @@ internal static class ClusterSimulation
 
     private static string? Missing(SimulatedCluster cluster)
     {
-        var end = cluster.Time.Now + HostClock.Units(Patience);
+        var end = cluster.Time.Now + HostClock.Units(Timeout);
         string? missing = "people still want something";
         while (missing is not null && cluster.Time.Now < end)
         {
             cluster.World.Operator.Repair();
-            RunFor(cluster, BetweenLooks);
+            RunFor(cluster, PollInterval);
             missing = cluster.Workload.HaveSaidAll() ? Goal.Missing(cluster) : "people still want something";
         }
         return missing;
@@ -69,5 +69,5 @@ internal static class ClusterSimulation
     }
 
     private static string Report(SimulatedCluster cluster, int seed, string failure) => string.Create(CultureInfo.InvariantCulture,
-        $"seed {seed} ({cluster}): {failure}\nlast events:\n{cluster.History(ToldEvents)}\nSEED={seed} runs it again");
+        $"seed {seed} ({cluster}): {failure}\nlast events:\n{cluster.History(ShownEvents)}\nSEED={seed} runs it again");
 }

@@ -3,22 +3,22 @@ using System.Globalization;
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
 /// <summary>
-/// Whole clusters of the real code in simulated worlds. <c>SEED=n</c> runs that one only. The bugs that seeds have found are kept as
-/// patches in <c>Testdata/mutations</c>, since every change of the simulation makes other clusters of the same seeds.
+/// Simulates whole clusters with the production code. <c>SEED=n</c> runs a single seed. Bugs that seeds found are kept
+/// as patches in <c>Testdata/mutations</c>, because any change to the simulation changes what a seed produces.
 /// </summary>
 public sealed class ClusterSimulationTests
 {
     private static readonly int Seeds = TestScale.Choose(sample: 15, all: 60, longRun: 300);
 
     [Test]
-    public void No_seed_breaks_a_rule_and_every_cluster_comes_to_what_was_asked_for() =>
+    public void Every_seed_keeps_the_invariants_and_converges() =>
         Run(Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } seed
             ? [int.Parse(seed, CultureInfo.InvariantCulture)]
             : Enumerable.Range(1, Seeds));
 
-    /// <summary>An agent that started what had been taken back, updates that hung, hosts that were asked for too much, and a disk that hung.</summary>
+    /// <summary>These found a start of a canceled task, stuck updates, overcommitted hosts and a hung disk.</summary>
     [Test]
-    public void Seeds_that_have_found_something_find_nothing_more() =>
+    public void Seeds_that_once_found_cluster_bugs_pass() =>
         Run([2312, 4230, 5209, 7562, 8044, 9063, 10794, 12632, 13347, 14239]);
 
     [TestCaseSource(nameof(Thousands)), Category("Long"), Parallelizable(ParallelScope.All)]

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>What is on a host of one task, whoever knows of it.</summary>
+/// <summary>A task's simulated container. It exists whether or not the agent knows of it.</summary>
 internal sealed class Container(Assignment assignment)
 {
     public string Id { get; } = $"c-{assignment.TaskId}";
@@ -22,7 +22,7 @@ internal sealed class Container(Assignment assignment)
 
     public int Starts { get; set; }
 
-    /// <summary>As the agent finds out from the host's boot id.</summary>
+    /// <summary>Set by a host reboot, which the real agent detects from the boot ID.</summary>
     public TaskErrorKind? Interruption { get; set; }
 
     public bool Runs => State == ContainerState.Running;

@@ -2,49 +2,49 @@ using Orchestrator.Control;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>One controller of a leader: decides what is due, and looks no further before all of that is answered.</summary>
+/// <summary>Runs one controller: reconciles the due keys, then waits until all its proposals complete.</summary>
 internal sealed class ControllerWork
 {
     private readonly SimulatedCluster _cluster;
-    private readonly Office _office;
+    private readonly Office _leader;
     private readonly ControllerAgenda _agenda;
     private readonly HashSet<string> _refused = [];
     private IReadOnlyList<string> _decided = [];
     private ulong _seen;
-    private int _unanswered;
-    private bool _looksSoon;
+    private int _inFlight;
+    private bool _isScheduled;
 
-    public ControllerWork(SimulatedCluster cluster, Office office, IController controller)
+    public ControllerWork(SimulatedCluster cluster, Office leader, IController controller)
     {
-        (_cluster, _office) = (cluster, office);
+        (_cluster, _leader) = (cluster, leader);
         _agenda = new ControllerAgenda(controller, cluster.Random.NextDouble);
         LookSoon();
     }
 
     public void Request(string key)
     {
-        _agenda.Request(key, _office.Manager.Clock.Steady);
+        _agenda.Request(key, _leader.Manager.Clock.Steady);
         LookSoon();
     }
 
     public void LookSoon()
     {
-        if (_looksSoon || _unanswered > 0)
+        if (_isScheduled || _inFlight > 0)
             return;
-        _looksSoon = true;
-        _office.After(TimeSpan.FromMilliseconds(1), () =>
+        _isScheduled = true;
+        _leader.After(TimeSpan.FromMilliseconds(1), () =>
         {
-            _looksSoon = false;
-            Look();
+            _isScheduled = false;
+            Reconcile();
         });
     }
 
-    private void Look()
+    private void Reconcile()
     {
-        if (_unanswered > 0)
+        if (_inFlight > 0)
             return;
-        var now = _office.Manager.Clock.Steady;
-        if (_office.Manager.Store.ChangeSince(_seen) is { } change)
+        var now = _leader.Manager.Clock.Steady;
+        if (_leader.Manager.Store.ChangeSince(_seen) is { } change)
         {
             _agenda.Follow(change, now);
             _seen = change.Snapshot.Index;
@@ -52,22 +52,22 @@ internal sealed class ControllerWork
         _decided = _agenda.TakeDue(now);
         _refused.Clear();
         foreach (var key in _decided)
-            foreach (var part in _agenda.Decide(new(_office.State, _office.Now, _cluster.Ids) { Usage = _office.Usage }, key, now))
+            foreach (var part in _agenda.Decide(new(_leader.State, _leader.Now, _cluster.Ids) { Usage = _leader.Usage }, key, now))
             {
-                _unanswered++;
-                _office.Propose(part, applied => Answered(key, applied));
+                _inFlight++;
+                _leader.Propose(part, applied => OnResult(key, applied));
             }
-        if (_unanswered == 0)
+        if (_inFlight == 0)
             Settle();
     }
 
-    private void Answered(string key, Applied? applied)
+    private void OnResult(string key, Applied? applied)
     {
         if (applied is not { Accepted: true })
             _refused.Add(key);
         if (applied?.Refusal is { Kind: not RefusalKind.Stale } refusal)
             _cluster.Trace(() => $"a decision for {key} is refused: {refusal}");
-        if (--_unanswered > 0)
+        if (--_inFlight > 0)
             return;
         Settle();
         LookSoon();
@@ -75,9 +75,9 @@ internal sealed class ControllerWork
 
     private void Settle()
     {
-        var now = _office.Manager.Clock.Steady;
+        var now = _leader.Manager.Clock.Steady;
         _agenda.Settle(_decided, [.. _refused], now);
         if (_agenda.NextDue is { } due)
-            _office.After(due - now, LookSoon);
+            _leader.After(due - now, LookSoon);
     }
 }

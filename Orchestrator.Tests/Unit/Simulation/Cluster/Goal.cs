@@ -6,10 +6,10 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>What a healed cluster must come to.</summary>
+/// <summary>The state to which a healed cluster must converge.</summary>
 internal static class Goal
 {
-    /// <summary>What is still missing, for people; null when nothing is.</summary>
+    /// <summary>Describes the first unmet condition; null if the cluster has converged.</summary>
     public static string? Missing(SimulatedCluster cluster)
     {
         var state = cluster.Rules.State;
@@ -27,7 +27,7 @@ internal static class Goal
         var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToArray();
         if (service.UpdateStatus is { IsUnderWay: true } update)
             return $"{service.Id}: {update.Message}";
-        // People ask for more than there is, too: such tasks wait, and what they are to replace goes on.
+        // Users may request more than the cluster has. Such tasks stay pending, and their predecessors keep running.
         var waiting = wanted.Where(task => HasNoRoom(state, task)).ToArray();
         if (service.Spec.Mode.IsJob)
             return service.Job!.Runs.Any(run => run.IsOpen && waiting.All(task => task.Run != run.Number))
@@ -54,7 +54,7 @@ internal static class Goal
         volume.NodeId != node.Id && VolumeMounts.Of(state, task).Any(mount => mount.Name == volume.Name)
         && (volume.IsBound || volume.Slots.Contains(state.NameOf(task))));
 
-    /// <summary>On the hosts runs what the managers say, and nothing else.</summary>
+    /// <summary>Compares the running containers on the hosts with the running tasks in the store.</summary>
     private static string? Difference(SimulatedCluster cluster, StateSnapshot state)
     {
         var running = cluster.Hosts

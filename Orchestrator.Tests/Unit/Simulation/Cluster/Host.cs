@@ -3,7 +3,7 @@ using Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>A host that runs tasks: its containers, what its agent has on disk, and one life of the agent after the other.</summary>
+/// <summary>A simulated host: its containers, its agent's saved state, and the current agent process.</summary>
 internal sealed class Host
 {
     private readonly SimulatedCluster _cluster;
@@ -22,11 +22,11 @@ internal sealed class Host
 
     public SimulatedRuntime Runtime { get; }
 
-    /// <summary>As it was saved last.</summary>
+    /// <summary>The agent state as last saved.</summary>
     public AgentState Disk { get; set; } = new();
 
-    /// <summary>Null while it is down.</summary>
-    public AgentLife? Agent { get; private set; }
+    /// <summary>Null while the agent is not running.</summary>
+    public AgentProcess? Agent { get; private set; }
 
     /// <summary>Null unless the scenario models volumes and images.</summary>
     public HostStorage? Storage { get; set; }
@@ -53,10 +53,10 @@ internal sealed class Host
         if (Agent is not null || _cluster.RetiredHosts.Contains(this))
             return;
         _cluster.Trace(() => $"{Id}: the agent starts");
-        Agent = new AgentLife(_cluster, this);
+        Agent = new AgentProcess(_cluster, this);
     }
 
-    /// <summary>As by SIGKILL: its tasks go on.</summary>
+    /// <summary>Kills the agent, like SIGKILL. Its tasks keep running.</summary>
     public void Kill()
     {
         if (Agent is not { } agent)

@@ -2,18 +2,18 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>The clock of one host. Its timestamps are right, as those of a machine are; what time of day it is may be anything.</summary>
+/// <summary>A host's clock. Monotonic timestamps are exact; the wall clock may be skewed by any amount.</summary>
 internal sealed class HostClock(Timeline time) : TimeProvider
 {
-    /// <summary>Units of simulated time: the managers' ticks are a quarter of it.</summary>
+    /// <summary>One second in simulated time units. A Raft tick is a quarter of a second.</summary>
     public const long Second = 4 * Timeline.Tick;
 
     private static readonly DateTimeOffset Beginning = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    /// <summary>How far it is ahead.</summary>
+    /// <summary>How far the wall clock is ahead.</summary>
     public TimeSpan Error { get; set; }
 
-    /// <summary>Nobody sets it.</summary>
+    /// <summary>The time without skew.</summary>
     public DateTimeOffset Steady => Beginning + TimeSpan.FromSeconds((double)time.Now / Second);
 
     public override long TimestampFrequency => Second;

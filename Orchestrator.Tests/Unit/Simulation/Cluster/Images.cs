@@ -1,11 +1,11 @@
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>What a program does is in the name or tag of its image.</summary>
+/// <summary>The name or tag of an image selects its simulated behavior.</summary>
 internal static class Images
 {
     public const string Good = "good";
 
-    /// <summary>Ends by itself, and well.</summary>
+    /// <summary>Exits with code 0 after a while.</summary>
     public const string Ends = "ends";
 
     /// <summary>Fails soon after its start.</summary>
@@ -14,7 +14,7 @@ internal static class Images
     /// <summary>Runs, but fails every request.</summary>
     public const string ServesErrors = "errors";
 
-    /// <summary>Nobody has it.</summary>
+    /// <summary>Cannot be pulled.</summary>
     public const string Missing = "missing";
 
     public static bool Is(string image, string kind) =>

@@ -1,10 +1,10 @@
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
 /// <summary>
-/// A connection between an agent and the leader. It keeps the order; whatever is lost on it ends it, and who is cut off notices
-/// that by the silence only.
+/// An ordered connection between an agent and the leader. Any lost message breaks the connection, and the peers
+/// detect that only by a timeout.
 /// </summary>
-internal sealed class Link(SimulatedCluster cluster, AgentLife agent, Manager manager)
+internal sealed class Link(SimulatedCluster cluster, AgentProcess agent, Manager manager)
 {
     private long _lastToAgent;
     private long _lastToManager;
@@ -14,34 +14,34 @@ internal sealed class Link(SimulatedCluster cluster, AgentLife agent, Manager ma
 
     public NodeId Node => agent.Host.Id;
 
-    /// <summary>The manager's end; null before it has taken the connection.</summary>
+    /// <summary>The manager side; null until the manager accepts the connection.</summary>
     public Session? Session { get; set; }
 
     public bool IsOpen => !_isBroken && !_isClosedByAgent && !_isClosedByManager;
 
-    /// <summary>Pings come back.</summary>
+    /// <summary>Whether messages, including pings, get through.</summary>
     public bool Carries => !_isBroken && agent.IsAlive && manager.IsAlive && !cluster.IsCut(agent.Host, manager.Id);
 
-    /// <summary>The manager hears it, whether it has a session or not.</summary>
-    public void Call(Action hear) => Send(ref _lastToManager, () => manager.Do(hear));
+    /// <summary>Runs the action on the manager, with or without a session.</summary>
+    public void Call(Action receive) => Send(ref _lastToManager, () => manager.Do(receive));
 
-    public void ToManager(Action<Session> hear) => Call(() =>
+    public void ToManager(Action<Session> receive) => Call(() =>
     {
         if (!_isClosedByManager && Session is { } session)
-            hear(session);
+            receive(session);
     });
 
-    public void ToAgent(Action<AgentLife> hear) => Send(ref _lastToAgent, () =>
+    public void ToAgent(Action<AgentProcess> receive) => Send(ref _lastToAgent, () =>
     {
         if (!_isClosedByAgent)
-            hear(agent);
+            receive(agent);
     });
 
     public void CloseFromManager()
     {
         if (_isClosedByManager)
             return;
-        ToAgent(life => life.Lost(this, ""));
+        ToAgent(target => target.Lost(this, ""));
         _isClosedByManager = true;
     }
 

@@ -6,7 +6,7 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>One life of a manager: what it proposes, and its office while it leads.</summary>
+/// <summary>One run of a simulated manager process: its proposals and, while it leads, its leader loops.</summary>
 internal sealed class Manager
 {
     private static readonly RaftNodeOptions Options = new()
@@ -45,16 +45,16 @@ internal sealed class Manager
 
     public HostClock Clock { get; }
 
-    /// <summary>Null while it does not lead, as far as it knows.</summary>
+    /// <summary>Null unless this manager believes it is the leader.</summary>
     public Office? Office { get; private set; }
 
-    /// <summary>Who leads, as far as it knows; empty when it does not.</summary>
+    /// <summary>The address of the known leader; empty if none is known or this manager leads.</summary>
     public string Leader => _process.Core.Leader is { IsNone: false } leader && leader != Id ? AddressOf(leader) : "";
 
     public static string AddressOf(MemberId id) => $"manager-{id}";
 
-    /// <param name="fence">the only term in which it may count; 0: any</param>
-    /// <param name="answer">is told what became of it; null: nobody knows</param>
+    /// <param name="fence">The only term in which the proposal may apply; 0: any term.</param>
+    /// <param name="answer">Receives the result; null: the outcome is unknown.</param>
     public void Propose(Transaction transaction, ulong fence, Action<Applied?> answer)
     {
         foreach (var observer in _cluster.ProposalObservers)
@@ -65,33 +65,33 @@ internal sealed class Manager
         _cluster.Time.After(0, () => _process.Input(() => _proposals.Take(proposal, _process.Core, _process.Ticks)));
     }
 
-    /// <summary>An entry has come out of the log.</summary>
+    /// <summary>Called after a log entry is applied.</summary>
     public void Applied(LogEntry entry)
     {
-        EndLostOffice();
+        CheckLeadership();
         _leadership.Begin(entry, _process.Core);
         if (_leadership.Current is { } held && Office is null)
             Office = new Office(_cluster, this, held.Term);
         if (((ReplicatedStore)_process.Applies.Machine).Answer is { } answer)
             _proposals.Complete(answer);
-        AnswerSoon();
+        ScheduleCallbacks();
         Office?.Look();
     }
 
     public void Refused(ulong ticket)
     {
         _proposals.Refuse(ticket, ProposeResult.NoLeader);
-        AnswerSoon();
+        ScheduleCallbacks();
     }
 
-    /// <summary>Now, or when it goes on after a pause.</summary>
+    /// <summary>Runs the action now, or when the paused process resumes.</summary>
     public void Do(Action action) => _process.Input(() =>
     {
-        EndLostOffice();
+        CheckLeadership();
         action();
     });
 
-    private void EndLostOffice()
+    private void CheckLeadership()
     {
         _leadership.Check(_process.Core);
         if (Office is { } office && _leadership.Current is null)
@@ -121,10 +121,10 @@ internal sealed class Manager
         _leader = (core.Leader, core.Term);
         _proposals.Tick(_process.Ticks, core.Role == RaftRole.Leader);
         _proposals.SendParked(core, _process.Ticks);
-        AnswerSoon();
+        ScheduleCallbacks();
     }
 
-    private void AnswerSoon()
+    private void ScheduleCallbacks()
     {
         if (_waiting.Exists(one => one.Proposal.Outcome.IsCompleted))
             _cluster.Time.After(1, () => Do(Answer));

@@ -2,29 +2,29 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>What happens to hosts, and between them and the managers. What happens among those is the group's own.</summary>
+/// <summary>Injects faults on hosts and their links to managers. The Raft simulation injects manager faults.</summary>
 internal sealed class Mishaps(SimulatedCluster cluster)
 {
-    private readonly int _slowestSeconds = cluster.Random.Next(3, 60);
+    private readonly int _maxGapSeconds = cluster.Random.Next(3, 60);
 
-    public void Begin() => cluster.After(TimeSpan.FromSeconds(cluster.Random.Next(1, _slowestSeconds)), () =>
+    public void Begin() => cluster.After(TimeSpan.FromSeconds(cluster.Random.Next(1, _maxGapSeconds)), () =>
     {
         if (cluster.IsHealed)
             return;
-        Happen(cluster.Hosts[cluster.Random.Next(cluster.Hosts.Length)]);
+        Inject(cluster.Hosts[cluster.Random.Next(cluster.Hosts.Length)]);
         Begin();
     });
 
-    private void Happen(Host host)
+    private void Inject(Host host)
     {
         var running = host.Runtime.Running.ToArray();
         var any = running.Length == 0 ? null : running[cluster.Random.Next(running.Length)];
         switch (cluster.Random.Next(11))
         {
             case 0 or 1: Cut(host); break;
-            case 2: KillFor(host, Some(20)); break;
+            case 2: KillFor(host, UpTo(20)); break;
             case 3: LosePower(host); break;
-            case 4: host.Runtime.HangFor(Some(40)); break;
+            case 4: host.Runtime.HangFor(UpTo(40)); break;
             case 5 when any is not null: host.Runtime.Exit(any, cluster.Random.Next(2)); break;
             case 6 when any is not null: host.Runtime.Lose(any); break;
             case 7 when any is not null: host.Runtime.FailCheck(any); break;
@@ -40,9 +40,9 @@ internal sealed class Mishaps(SimulatedCluster cluster)
             leader.Input(() => leader.Core.TransferLeadership(MemberId.None));
     }
 
-    private TimeSpan Some(int seconds) => TimeSpan.FromSeconds(cluster.Random.Next(1, seconds));
+    private TimeSpan UpTo(int seconds) => TimeSpan.FromSeconds(cluster.Random.Next(1, seconds));
 
-    /// <summary>From all managers, or from some.</summary>
+    /// <summary>Partitions the host from all or some managers.</summary>
     public void Cut(Host host)
     {
         cluster.Trace(() => $"{host.Id} is cut off");
@@ -50,12 +50,12 @@ internal sealed class Mishaps(SimulatedCluster cluster)
         foreach (var manager in cluster.World.Members)
             if (isWhole || cluster.Random.Next(2) == 0)
                 cluster.Cut(host, manager.Id);
-        cluster.After(Some(60), () => cluster.Mend(host));
+        cluster.After(UpTo(60), () => cluster.Mend(host));
     }
 
     private void LosePower(Host host)
     {
-        KillFor(host, Some(60));
+        KillFor(host, UpTo(60));
         host.Runtime.ExitAll();
     }
 

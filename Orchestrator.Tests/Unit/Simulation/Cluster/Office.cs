@@ -10,7 +10,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>All that a manager does because it leads: what the product's leader runs as loops, as events.</summary>
+/// <summary>One term of leadership: the production leader's loops, run as simulation events.</summary>
 internal sealed class Office
 {
     private readonly SimulatedCluster _cluster;
@@ -58,7 +58,7 @@ internal sealed class Office
 
     public void Activate(ServiceId service) => _autoscaler?.Request(service.Value);
 
-    /// <summary>The state may have changed.</summary>
+    /// <summary>Wakes the controllers and sessions after a possible state change.</summary>
     public void Look()
     {
         foreach (var controller in _controllers)
@@ -72,7 +72,7 @@ internal sealed class Office
         Sessions.End();
     }
 
-    /// <summary>Nothing is answered to an office that is over.</summary>
+    /// <summary>The callback is skipped if the leadership has ended.</summary>
     public void Propose(Transaction transaction, Action<Applied?> answer) => Manager.Propose(transaction, Term, applied =>
     {
         if (!IsOver)
@@ -104,9 +104,9 @@ internal sealed class Office
         PublishUsage();
     });
 
-    /// <summary>Changes one node's row, and decides again when someone else was faster.</summary>
-    /// <param name="change">null: nothing to do</param>
-    /// <param name="done">whether it is so now</param>
+    /// <summary>Updates one node and retries after a write conflict.</summary>
+    /// <param name="change">Returns null if there is nothing to change.</param>
+    /// <param name="done">Receives false if the outcome is unknown.</param>
     public void ChangeNode(NodeId id, Func<Node, Node?> change, Action<bool> done)
     {
         if (State.Node(id) is not { } node || change(node) is not { } next)

@@ -4,15 +4,15 @@ using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>They ask any manager for anything, and mostly do not care whether it worked.</summary>
+/// <summary>Simulated users. They send random requests to random managers and mostly ignore the results.</summary>
 internal sealed class People(SimulatedCluster cluster) : IWorkload
 {
-    private const int MostServices = 5;
+    private const int MaxServices = 5;
     private const long MiB = 1 << 20;
 
-    private readonly int _slowestSeconds = cluster.Random.Next(2, 30);
+    private readonly int _maxGapSeconds = cluster.Random.Next(2, 30);
     private readonly HashSet<string> _usedIds = new(StringComparer.Ordinal);
-    private bool _waits;
+    private bool _isWaiting;
 
     public void Begin()
     {
@@ -20,57 +20,57 @@ internal sealed class People(SimulatedCluster cluster) : IWorkload
         PlanNext();
     }
 
-    /// <summary>What was asked for last can be had: all services work, and fit on the nodes.</summary>
-    /// <returns>true when nothing is left to ask for</returns>
+    /// <summary>Sends the final requests, after which all services have working images and fit on the nodes.</summary>
+    /// <returns>True when no request is left.</returns>
     public bool HaveSaidAll()
     {
-        if (_waits)
+        if (_isWaiting)
             return false;
         var state = cluster.Rules.State;
-        ImmutableArray<Change> wish = state.Nodes.Count == 0
-            ? Founding()
-            : [.. LastWishes(state).FirstOrDefault([])];
-        if (wish.IsEmpty)
+        ImmutableArray<Change> request = state.Nodes.Count == 0
+            ? JoinAllHosts()
+            : [.. FinalRequests(state).FirstOrDefault([])];
+        if (request.IsEmpty)
             return true;
         if (cluster.AnyManager() is { } manager)
-            Ask(manager, [.. wish]);
+            Submit(manager, [.. request]);
         return false;
     }
 
-    private void PlanNext() => cluster.After(TimeSpan.FromSeconds(cluster.Random.Next(1, _slowestSeconds)), () =>
+    private void PlanNext() => cluster.After(TimeSpan.FromSeconds(cluster.Random.Next(1, _maxGapSeconds)), () =>
     {
         if (cluster.IsHealed)
             return;
         if (cluster.AnyManager() is { } manager)
-            Ask(manager, [.. manager.State.Nodes.IsEmpty ? Founding() : Wish(manager.State, manager.Clock.GetUtcNow())]);
+            Submit(manager, [.. manager.State.Nodes.IsEmpty ? JoinAllHosts() : RandomRequest(manager.State, manager.Clock.GetUtcNow())]);
         PlanNext();
     });
 
-    private void Ask(Manager manager, ImmutableArray<Change> changes)
+    private void Submit(Manager manager, ImmutableArray<Change> changes)
     {
         if (changes.IsEmpty || changes.Any(RevivesService))
             return;
-        _waits = true;
-        manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => _waits = false);
-        // A manager that dies never answers.
-        cluster.After(TimeSpan.FromSeconds(5), () => _waits = false);
+        _isWaiting = true;
+        manager.Propose(new Transaction { Changes = changes, Format = Transaction.CurrentFormat }, fence: 0, _ => _isWaiting = false);
+        // A manager that crashes never responds.
+        cluster.After(TimeSpan.FromSeconds(5), () => _isWaiting = false);
     }
 
     /// <summary>Ids derive from the index of a manager's state, so a stale manager repeats one. Real ids are random.</summary>
     private bool RevivesService(Change change) => change is { Value: Service, BasedOn: 0 }
         && _usedIds.Contains(change.Key) && !cluster.Rules.State.Services.ContainsKey(change.Key);
 
-    private ImmutableArray<Change> Founding() =>
+    private ImmutableArray<Change> JoinAllHosts() =>
     [
         .. cluster.Hosts.Select(host => Change.Create(NodeChanges.Joined(
             host.Id, NodeRole.Worker, new JoinRequest { Hostname = host.Id.Value }, host.Clock.Steady))),
     ];
 
-    private ImmutableArray<Change> Wish(StateSnapshot state, DateTimeOffset now)
+    private ImmutableArray<Change> RandomRequest(StateSnapshot state, DateTimeOffset now)
     {
         var random = cluster.Random;
         var choice = random.Next(15);
-        if (state.Services.IsEmpty || (choice < 3 && state.Services.Count < MostServices))
+        if (state.Services.IsEmpty || (choice < 3 && state.Services.Count < MaxServices))
             return UserWrites.Create(state, new ServiceId($"s{state.Index}"), NewSpec(state), now);
         if (choice < 6)
             return ChangeNode(state.Nodes.Values.ElementAt(random.Next(state.Nodes.Count)), (Availability)random.Next(3));
@@ -87,7 +87,7 @@ internal sealed class People(SimulatedCluster cluster) : IWorkload
         };
     }
 
-    private IEnumerable<ImmutableArray<Change>> LastWishes(StateSnapshot state)
+    private IEnumerable<ImmutableArray<Change>> FinalRequests(StateSnapshot state)
     {
         var now = cluster.Hosts[0].Clock.Steady;
         var drained = state.Nodes.Count > 3 ? state.Nodes.Keys.First() : "";

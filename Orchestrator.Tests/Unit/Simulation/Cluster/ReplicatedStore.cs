@@ -7,7 +7,7 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>The product's own state machine in the place of the register's.</summary>
+/// <summary>Plugs the production state machine into the Raft simulation instead of the test register.</summary>
 internal sealed class ReplicatedStore : IMachine
 {
     private const int HeaderSize = 3 * sizeof(ulong);
@@ -22,7 +22,7 @@ internal sealed class ReplicatedStore : IMachine
 
     public ulong Digest { get; private set; }
 
-    /// <summary>What became of the last entry's command; null when it had none.</summary>
+    /// <summary>The result of the last entry's command; null if it had none.</summary>
     public AppliedCommand? Answer { get; private set; }
 
     public static ReplicatedStore Restore(byte[] saved)
@@ -41,7 +41,7 @@ internal sealed class ReplicatedStore : IMachine
     {
         Answer = _state.Apply(entry);
         Applied = entry.Position;
-        // Who refuses what others accept has another state.
+        // Members that disagree on whether a command was accepted must get different digests.
         Digest = (Digest * 31) + (Answer is { Result.Accepted: true } ? entry.Index : 0);
         return new Outcome(entry, null, HadEffect: false, 0);
     }

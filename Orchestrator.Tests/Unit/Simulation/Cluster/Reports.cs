@@ -3,8 +3,8 @@ using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>Writes what agents report: what comes while one batch is under way is the next.</summary>
-internal sealed class Reports(Office office)
+/// <summary>Writes agents' status reports. Reports that arrive during a write form the next batch.</summary>
+internal sealed class Reports(Office leader)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
@@ -31,7 +31,7 @@ internal sealed class Reports(Office office)
     private void Write((Session Session, AgentStatusReport Report)[] batch)
     {
         var statuses = batch.SelectMany(one => one.Report.Updates.Select(update => new ReportedStatus(one.Session.Node, update)));
-        var changes = StatusDecision.Decide(office.State, statuses, office.Now);
+        var changes = StatusDecision.Decide(leader.State, statuses, leader.Now);
         if (changes.IsEmpty)
         {
             foreach (var (session, report) in batch)
@@ -39,10 +39,10 @@ internal sealed class Reports(Office office)
             WriteNext();
             return;
         }
-        office.Propose(new Transaction { Changes = changes }, applied =>
+        leader.Propose(new Transaction { Changes = changes }, applied =>
         {
             if (applied is null)
-                office.After(Pause, () => Write(batch));
+                leader.After(Pause, () => Write(batch));
             else
                 Write(batch);
         });

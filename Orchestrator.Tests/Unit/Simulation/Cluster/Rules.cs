@@ -5,35 +5,35 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>What must hold at every moment, seen by somebody who sees all hosts and the newest state that any manager has.</summary>
+/// <summary>Checks the safety invariants against all hosts and the newest state that any manager has applied.</summary>
 internal sealed class Rules(SimulatedCluster cluster)
 {
-    /// <summary>Units of silence from which a node may be thought lost.</summary>
-    private static readonly long Long = HostClock.Units(Defaults.HeartbeatPeriod * (Defaults.HeartbeatGrace - 1));
+    /// <summary>Time units without a heartbeat after which a node may be marked down.</summary>
+    private static readonly long MinDownGap = HostClock.Units(Defaults.HeartbeatPeriod * (Defaults.HeartbeatGrace - 1));
 
-    /// <summary>Units for which the managers may try to write something.</summary>
-    private static readonly long Writing = HostClock.Units(new RaftNodeOptions { Directory = "", Node = "" }.ProposalTimeout);
+    /// <summary>The proposal timeout in time units.</summary>
+    private static readonly long WriteTimeout = HostClock.Units(new RaftNodeOptions { Directory = "", Node = "" }.ProposalTimeout);
 
     private readonly Dictionary<ulong, Manager> _leaders = [];
     private readonly Dictionary<string, ServiceTask> _known = new(StringComparer.Ordinal);
 
-    /// <summary>Tasks whose node was once thought lost: others may have taken their slots while they went on.</summary>
-    private readonly HashSet<string> _doubted = new(StringComparer.Ordinal);
+    /// <summary>Tasks whose node was once marked down. They may have kept running beside their replacements.</summary>
+    private readonly HashSet<string> _onceLost = new(StringComparer.Ordinal);
 
-    /// <summary>Tasks that were to run elsewhere, as soon as others ran for them.</summary>
+    /// <summary>Tasks that were to move to another node once their replacements run.</summary>
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
 
-    private readonly Dictionary<string, Silence> _silences = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Heartbeats> _heartbeats = new(StringComparer.Ordinal);
 
-    /// <summary>The volume on which each slot has written. Nobody here resets a volume or allows failover.</summary>
+    /// <summary>The volume that each slot wrote to. The workload never resets volumes or allows failover.</summary>
     private readonly Dictionary<(string Service, int Slot), (NodeId Host, string Volume)> _data = [];
 
-    /// <summary>Tasks that lost managers may have told to stop, although the restored state wants them.</summary>
+    /// <summary>Tasks that the destroyed managers may have stopped, although the restored state wants them.</summary>
     private readonly HashSet<string> _ofLostLog = new(StringComparer.Ordinal);
 
     private ulong _seen;
 
-    /// <summary>All that is committed and applied somewhere.</summary>
+    /// <summary>The newest state that any manager has applied.</summary>
     public StateSnapshot State { get; private set; } = StateSnapshot.Empty;
 
     public void Leads(Manager manager, ulong term)
@@ -47,20 +47,20 @@ internal sealed class Rules(SimulatedCluster cluster)
     {
         (State, _seen) = (StateSnapshot.Empty, 0);
         _leaders.Clear();
-        _doubted.UnionWith(_known.Keys);
+        _onceLost.UnionWith(_known.Keys);
         _ofLostLog.UnionWith(_known.Keys);
     }
 
-    /// <summary>The newest leader has heard of the node.</summary>
+    /// <summary>Records a heartbeat if the newest leader received it.</summary>
     public void Heard(NodeId node, ulong term)
     {
         if (_leaders.Keys.Max() != term)
             return;
-        var (heardAt, spokeAgainAt) = _silences.GetValueOrDefault(node.Value);
-        _silences[node.Value] = new Silence(cluster.Time.Now, cluster.Time.Now - heardAt >= Long ? cluster.Time.Now : spokeAgainAt);
+        var (lastAt, resumedAt) = _heartbeats.GetValueOrDefault(node.Value);
+        _heartbeats[node.Value] = new Heartbeats(cluster.Time.Now, cluster.Time.Now - lastAt >= MinDownGap ? cluster.Time.Now : resumedAt);
     }
 
-    /// <summary>The manager has applied this entry, as others have or will.</summary>
+    /// <summary>Checks an entry when the first manager applies it.</summary>
     public void Applied(Manager manager, ulong index)
     {
         if (index != _seen + 1)
@@ -90,10 +90,10 @@ internal sealed class Rules(SimulatedCluster cluster)
         if (host.Storage is null)
             RequireOwnData(host, task, container.Assignment);
         var beside = cluster.Hosts.SelectMany(other => other.Runtime.Running)
-            .Where(other => other != container && !_doubted.Contains(other.TaskId.Value)
+            .Where(other => other != container && !_onceLost.Contains(other.TaskId.Value)
                 && _known[other.TaskId.Value] is var known && known.ServiceId == task.ServiceId && known.Place == task.Place)
             .Select(other => _known[other.TaskId.Value]).ToArray();
-        Require(beside.Length == 0 || _doubted.Contains(task.Key) || (beside.Length == 1 && MayOverlap(beside[0])),
+        Require(beside.Length == 0 || _onceLost.Contains(task.Key) || (beside.Length == 1 && MayOverlap(beside[0])),
             "a slot runs no more than its update order allows",
             () => $"{Show(task)} starts beside {string.Join(" and ", beside.Select(Show))}");
         var memory = host.Runtime.Running.Sum(running =>
@@ -101,7 +101,7 @@ internal sealed class Rules(SimulatedCluster cluster)
         Require(memory <= Host.Memory, "no host runs more than it can", () => $"{host.Id} runs {memory} bytes with {Show(task)}");
     }
 
-    /// <summary>An agent stops a container.</summary>
+    /// <summary>Called when an agent stops a container.</summary>
     public void Stops(Host host, Container container)
     {
         if (_ofLostLog.Contains(container.TaskId.Value))
@@ -119,14 +119,14 @@ internal sealed class Rules(SimulatedCluster cluster)
     /// </summary>
     private void RequireSingleWriter(ServiceTask task, Container container)
     {
-        if (container.Assignment.Template.Container.Mounts.All(mount => mount.ReadOnly) || _doubted.Contains(task.Key)
+        if (container.Assignment.Template.Container.Mounts.All(mount => mount.ReadOnly) || _onceLost.Contains(task.Key)
             || State.SpecOf(task).Update?.Order == UpdateOrder.StartFirst)
             return;
         var predecessor = cluster.Hosts.SelectMany(host => host.Runtime.Running)
             .Where(other => other != container && other.Assignment.ServiceName == container.Assignment.ServiceName)
             .Where(other => other.Assignment.Namespace == container.Assignment.Namespace)
             .Select(other => _known[other.TaskId.Value])
-            .FirstOrDefault(other => other.Place == task.Place && (other.NodeId == task.NodeId || !_doubted.Contains(other.Key)));
+            .FirstOrDefault(other => other.Place == task.Place && (other.NodeId == task.NodeId || !_onceLost.Contains(other.Key)));
         Require(predecessor is null, "no second writer", () => $"{Show(task)} starts beside {Show(predecessor!)}");
     }
 
@@ -147,7 +147,7 @@ internal sealed class Rules(SimulatedCluster cluster)
         {
             cluster.Trace(() => $"{Show(old!)} is forgotten");
             Require(old!.NodeId is null || old.Status.State.IsTerminal(), "no task is forgotten before its end", () => Show(old));
-            Require(_doubted.Contains(old.Key) || !IsRunning(old), "no task is forgotten while it runs", () => Show(old));
+            Require(_onceLost.Contains(old.Key) || !IsRunning(old), "no task is forgotten while it runs", () => Show(old));
             return;
         }
         _known[now.Key] = now;
@@ -174,12 +174,12 @@ internal sealed class Rules(SimulatedCluster cluster)
         cluster.Trace(() => $"{now.Id} is {now.Status.State} {now.Status.Message}, {now.Spec.Availability}");
         if (now.Status.State != NodeState.Down || old is null || old.Status.State == NodeState.Down)
             return;
-        // It may speak again while that is written, which takes long when the leader's disk hangs.
-        var (heardAt, spokeAgainAt) = _silences.GetValueOrDefault(now.Key);
-        Require(cluster.Time.Now - heardAt >= Long || cluster.Time.Now - spokeAgainAt < Writing, "only silent nodes are down",
-            () => $"{now.Id} was heard of {(double)(cluster.Time.Now - heardAt) / HostClock.Second} s ago");
+        // Heartbeats may resume while the down status is being written, which is slow if the leader's disk hangs.
+        var (lastAt, resumedAt) = _heartbeats.GetValueOrDefault(now.Key);
+        Require(cluster.Time.Now - lastAt >= MinDownGap || cluster.Time.Now - resumedAt < WriteTimeout, "only silent nodes are down",
+            () => $"{now.Id} was heard of {(double)(cluster.Time.Now - lastAt) / HostClock.Second} s ago");
         foreach (var task in State.TasksOn(now.Id).Values.Where(task => !task.Status.State.IsTerminal()))
-            _doubted.Add(task.Key);
+            _onceLost.Add(task.Key);
     }
 
     private static IEnumerable<ChangedKey> AllKeys(StateSnapshot state) =>
@@ -198,7 +198,7 @@ internal sealed class Rules(SimulatedCluster cluster)
     private bool IsRunning(ServiceTask task) =>
         cluster.Hosts.Any(host => host.Runtime.Running.Any(container => container.TaskId == task.Id));
 
-    /// <summary>The two run together because the first is updated, or moved, in that order.</summary>
+    /// <summary>Whether the task is updated or moved start-first, so that it may overlap its replacement.</summary>
     private bool MayOverlap(ServiceTask first) =>
         (State.SpecOf(first).Update?.Order ?? (_moved.Contains(first.Key) ? UpdateOrder.StartFirst : UpdateOrder.StopFirst))
             == UpdateOrder.StartFirst;
@@ -211,6 +211,6 @@ internal sealed class Rules(SimulatedCluster cluster)
         + $"{task.Desired}/{task.Status.State} on {task.NodeId} {task.Eviction?.Reason} {task.Status.Error} "
         + $"{task.Suspension?.Reason} {task.Status.Suspension?.Phase}";
 
-    /// <param name="SpokeAgainAt">the end of the last silence that was long enough</param>
-    private readonly record struct Silence(long HeardAt, long SpokeAgainAt);
+    /// <param name="SpokeAgainAt">When heartbeats resumed after the last gap that reached the timeout.</param>
+    private readonly record struct Heartbeats(long HeardAt, long SpokeAgainAt);
 }

@@ -3,30 +3,30 @@ using Orchestrator.Manager.Sessions.Volumes;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>The leader's end of a session: keeps the node's row and the agent's assignments up to date.</summary>
+/// <summary>The leader side of a session: keeps the stored node and the agent's assignments up to date.</summary>
 internal sealed class Session
 {
-    private readonly Office _office;
+    private readonly Office _leader;
     private readonly Link _link;
     private readonly SessionVolumes _volumes;
     private AssignmentView _view = AssignmentView.Nothing;
     private NodeDescription? _description;
 
-    /// <summary>The node's row when it was last as it is to be.</summary>
+    /// <summary>The stored node as of the last time it was up to date.</summary>
     private Node? _written;
 
     private ulong _setNumber;
     private bool _isWriting;
-    private bool _looksSoon;
+    private bool _isScheduled;
 
-    public Session(SimulatedCluster cluster, Office office, Link link)
+    public Session(SimulatedCluster cluster, Office leader, Link link)
     {
-        (_office, _link) = (office, link);
+        (_leader, _link) = (leader, link);
         _volumes = new SessionVolumes(link.Node);
         link.Session = this;
         link.ToAgent(agent => agent.Greeted(new SessionSettings
         {
-            Managers = [.. cluster.ManagerAddresses], Incarnation = cluster.Incarnation, Term = office.Term,
+            Managers = [.. cluster.ManagerAddresses], Incarnation = cluster.Incarnation, Term = leader.Term,
         }));
     }
 
@@ -34,13 +34,13 @@ internal sealed class Session
 
     public void Hear(AgentMessage message)
     {
-        _office.Sessions.Touch(Node);
+        _leader.Sessions.Touch(Node);
         if (message is AgentStatusReport report)
-            _office.Sessions.Reports.Add(this, report);
+            _leader.Sessions.Reports.Add(this, report);
         foreach (var service in (message as ActivationRequest)?.Services ?? [])
-            _office.Activate(service);
+            _leader.Activate(service);
         if (message is UsageReport usage)
-            _office.AddUsage(Node, usage);
+            _leader.AddUsage(Node, usage);
         if (((message as AgentHello)?.Description ?? (message as AgentDescription)?.Description) is not { } description)
             return;
         (_description, _written) = (description, null);
@@ -51,34 +51,34 @@ internal sealed class Session
 
     public void LookSoon()
     {
-        if (_looksSoon || _isWriting || _description is null)
+        if (_isScheduled || _isWriting || _description is null)
             return;
-        _looksSoon = true;
-        _office.After(TimeSpan.FromMilliseconds(1), () =>
+        _isScheduled = true;
+        _leader.After(TimeSpan.FromMilliseconds(1), () =>
         {
-            _looksSoon = false;
-            Look();
+            _isScheduled = false;
+            Sync();
         });
     }
 
-    public void Close() => _office.Sessions.Close(this);
+    public void Close() => _leader.Sessions.Close(this);
 
-    /// <summary>The agent is told soon, unless nothing gets through.</summary>
+    /// <summary>Closes the connection. The agent notices soon, unless it is partitioned.</summary>
     public void End() => _link.CloseFromManager();
 
-    private void Look()
+    private void Sync()
     {
         if (!_link.IsOpen || _isWriting)
             return;
-        if (ReferenceEquals(_written, _office.State.Node(Node)))
+        if (ReferenceEquals(_written, _leader.State.Node(Node)))
         {
             SendAssignments();
             return;
         }
         _isWriting = true;
         var described = _description;
-        _office.ChangeNode(
-            Node, node => NodeChanges.Connected(node, _description!, $"{Node}", _office.Now, _office.State), isWritten =>
+        _leader.ChangeNode(
+            Node, node => NodeChanges.Connected(node, _description!, $"{Node}", _leader.Now, _leader.State), isWritten =>
             {
                 _isWriting = false;
                 if (isWritten)
@@ -86,7 +86,7 @@ internal sealed class Session
                 else
                     Close();
                 if (ReferenceEquals(described, _description))
-                    _written = _office.State.Node(Node);
+                    _written = _leader.State.Node(Node);
                 else
                     LookSoon();
             });
@@ -94,14 +94,14 @@ internal sealed class Session
 
     private void SendAssignments()
     {
-        var delta = AssignmentDiff.Between(_view, _office.State, Node, static _ => false);
+        var delta = AssignmentDiff.Between(_view, _leader.State, Node, static _ => false);
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is { } set)
         {
             _setNumber = set.ResultsIn;
             _link.ToAgent(agent => agent.Hear(set));
         }
-        if (_volumes.Next(_office.State, _description!) is { } volumes)
+        if (_volumes.Next(_leader.State, _description!) is { } volumes)
             _link.ToAgent(agent => agent.Host.Storage!.Take(volumes));
     }
 }

@@ -4,37 +4,37 @@ using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>The agents that a leader hears of, and those that it does not hear of any more.</summary>
+/// <summary>A leader's agent sessions and heartbeat timeouts.</summary>
 internal sealed class Sessions
 {
     private readonly SimulatedCluster _cluster;
-    private readonly Office _office;
+    private readonly Office _leader;
     private readonly Dictionary<string, LastBeat> _lastSeen = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Session> _open = new(StringComparer.Ordinal);
-    private HeartbeatLog _signs;
+    private HeartbeatLog _heartbeats;
     private StateSnapshot _seen;
 
-    public Sessions(SimulatedCluster cluster, Office office)
+    public Sessions(SimulatedCluster cluster, Office leader)
     {
-        (_cluster, _office, _seen) = (cluster, office, office.State);
-        _signs = new HeartbeatLog(_lastSeen, Now)
+        (_cluster, _leader, _seen) = (cluster, leader, leader.State);
+        _heartbeats = new HeartbeatLog(_lastSeen, Now)
         {
-            Former = office.State.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
+            Former = leader.State.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
         };
-        Reports = new Reports(office);
-        office.After(TimeSpan.Zero, LookForSilentOnes);
+        Reports = new Reports(leader);
+        leader.After(TimeSpan.Zero, CheckTimeouts);
     }
 
     public Reports Reports { get; }
 
-    private DateTimeOffset Now => _office.Manager.Clock.Steady;
+    private DateTimeOffset Now => _leader.Manager.Clock.Steady;
 
     public void Open(Link link)
     {
         var node = link.Node;
         Find(node)?.End();
         Touch(node);
-        _open[node.Value] = new Session(_cluster, _office, link);
+        _open[node.Value] = new Session(_cluster, _leader, link);
     }
 
     public void Close(Session session)
@@ -47,13 +47,13 @@ internal sealed class Sessions
     public void Touch(NodeId node)
     {
         _lastSeen[node.Value] = new LastBeat(Now);
-        _cluster.Rules.Heard(node, _office.Term);
+        _cluster.Rules.Heard(node, _leader.Term);
     }
 
-    /// <summary>Only those look at the state whom its changes concern.</summary>
+    /// <summary>Wakes only the sessions that a state change affects.</summary>
     public void Look()
     {
-        if (_office.Manager.Store.ChangeSince(_seen.Index) is not { } change)
+        if (_leader.Manager.Store.ChangeSince(_seen.Index) is not { } change)
             return;
         var affected = AffectedNodes.Of(_seen, change);
         _seen = change.Snapshot;
@@ -70,22 +70,22 @@ internal sealed class Sessions
 
     private Session? Find(NodeId node) => _open.GetValueOrDefault(node.Value);
 
-    /// <summary>Suspects are left out: they keep their tasks, and only get no new ones.</summary>
-    private void LookForSilentOnes()
+    /// <summary>Marks timed-out nodes down. Suspect nodes are not simulated: they only get no new tasks.</summary>
+    private void CheckTimeouts()
     {
-        _signs = NodeLiveness.Listen(_office.State, _signs, Now);
-        foreach (var node in NodeLiveness.Judge(_office.State, _signs, Now).Lost)
+        _heartbeats = NodeLiveness.Listen(_leader.State, _heartbeats, Now);
+        foreach (var node in NodeLiveness.Judge(_leader.State, _heartbeats, Now).Lost)
         {
             if (Find(node) is { } session)
                 Close(session);
-            _office.ChangeNode(node, StillSilent, _ => { });
+            _leader.ChangeNode(node, DownIfTimedOut, _ => { });
         }
-        _office.After(Limits.Down / 5, LookForSilentOnes);
+        _leader.After(Limits.Down / 5, CheckTimeouts);
     }
 
-    private SilenceLimits Limits => _office.State.SilenceLimits;
+    private SilenceLimits Limits => _leader.State.SilenceLimits;
 
-    private Node? StillSilent(Node node) => NodeLiveness.IsLost(node, _signs, Limits, Now)
-        ? NodeChanges.Down(node, NodeChanges.HeartbeatFailure, _office.Now)
+    private Node? DownIfTimedOut(Node node) => NodeLiveness.IsLost(node, _heartbeats, Limits, Now)
+        ? NodeChanges.Down(node, NodeChanges.HeartbeatFailure, _leader.Now)
         : null;
 }

@@ -7,8 +7,8 @@ using Orchestrator.Tests.Unit.Simulation.Raft;
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
 /// <summary>
-/// A whole cluster in one process: managers that are members of a simulated group, hosts with agents and containers, and people who
-/// want something of it. The same seed gives the same cluster.
+/// A whole cluster in one process: managers in a simulated Raft group, hosts with agents and containers, and a user
+/// workload. The same seed gives the same run.
 /// </summary>
 internal sealed class SimulatedCluster : IApplication
 {
@@ -18,7 +18,7 @@ internal sealed class SimulatedCluster : IApplication
     private readonly Trace? _history;
     private World? _world;
 
-    /// <param name="isTraced">somebody will read <see cref="History"/></param>
+    /// <param name="isTraced">Whether to record <see cref="History"/>.</param>
     /// <param name="hosts">null for a random number</param>
     public SimulatedCluster(int seed, bool isTraced, int? hosts = null)
     {
@@ -83,7 +83,7 @@ internal sealed class SimulatedCluster : IApplication
     /// <summary>A scenario's invariants, called with the states before and after each committed entry.</summary>
     public List<Action<StateSnapshot, StateSnapshot>> Observers { get; } = [];
 
-    /// <summary>What a scenario still misses after the healing; null if nothing.</summary>
+    /// <summary>A scenario's convergence checks. Each describes an unmet condition, or returns null.</summary>
     public List<Func<string?>> Goals { get; } = [];
 
     public IEnumerable<string> ManagerAddresses => World.Members.Select(member => Manager.AddressOf(member.Id));
@@ -141,7 +141,7 @@ internal sealed class SimulatedCluster : IApplication
         return host;
     }
 
-    /// <summary>Nothing fails any more; what is wrong with clocks stays wrong.</summary>
+    /// <summary>Ends all faults except clock skew.</summary>
     public void Heal()
     {
         Trace(() => $"the cluster is healed");
@@ -157,7 +157,7 @@ internal sealed class SimulatedCluster : IApplication
 
     public void After(TimeSpan delay, Action action) => Time.After(HostClock.Units(delay), action);
 
-    /// <summary>Units that a message between a host and a manager takes.</summary>
+    /// <summary>The latency of a message between a host and a manager, in time units.</summary>
     public long Latency() => HostClock.Units(TimeSpan.FromMilliseconds(Random.Next(1, IsHealed ? 5 : 60)));
 
     public bool IsCut(Host host, MemberId manager) => _cut.Contains((host, manager));
@@ -173,7 +173,7 @@ internal sealed class SimulatedCluster : IApplication
         return clock;
     }
 
-    /// <summary>Null while it is down.</summary>
+    /// <summary>Null while that manager is down.</summary>
     public Manager? FindManager(string address) => World.Members
         .Where(member => Manager.AddressOf(member.Id) == address && member.Process is not null)
         .Select(member => _managers[member.Process!]).FirstOrDefault();
@@ -202,7 +202,7 @@ internal sealed class SimulatedCluster : IApplication
 
     public void MayRead(MemberProcess process, ulong ticket)
     {
-        // Nobody here asks for reads.
+        // This simulation issues no reads.
     }
 
     public void Refused(MemberProcess process, ulong ticket) => _managers[process].Refused(ticket);
@@ -216,7 +216,7 @@ internal sealed class SimulatedCluster : IApplication
         return this;
     }
 
-    /// <summary>Mostly few: what goes wrong between three hosts goes wrong between a hundred, and much sooner.</summary>
+    /// <summary>Mostly few hosts: they show the same bugs as a hundred, and much sooner.</summary>
     private int CountOfHosts() => Random.Next(100) switch
     {
         0 => 100,

@@ -5,33 +5,33 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>The containers of one host. They outlive the agent, and happen to fail.</summary>
+/// <summary>The containers of one host. They outlive the agent and may fail.</summary>
 internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly SortedDictionary<string, Container> _containers = new(StringComparer.Ordinal);
 
-    /// <summary>Until then it answers nobody.</summary>
+    /// <summary>The runtime does not respond until this time.</summary>
     private long _hangsUntil;
 
     public IEnumerable<Container> Containers => _containers.Values;
 
     public IEnumerable<Container> Running => _containers.Values.Where(container => container.Runs);
 
-    /// <summary>What becomes of the call is told later, unless the agent is dead by then.</summary>
+    /// <summary>Starts a runtime call. The result arrives later; a dead agent ignores it.</summary>
     public void Make(TaskRecord task, Step.Call call, Action<ContainerObservation?, RuntimeException?> answer)
     {
         if (cluster.Time.Now < _hangsUntil)
         {
-            cluster.After(Limit, () => answer(null, new RuntimeException(RuntimeFailure.Unavailable, "the runtime hangs")));
+            cluster.After(CallTimeout, () => answer(null, new RuntimeException(RuntimeFailure.Unavailable, "the runtime hangs")));
             return;
         }
         var run = _containers.GetValueOrDefault(task.ContainerId)?.Starts;
         var agent = host.Agent!;
         cluster.After(TimeOf(call, task), () =>
         {
-            // The stop of a killed agent ended with the process, which the next agent has stopped and started again.
+            // A stop from a killed agent is obsolete if the next agent has already restarted the process.
             if (call is SuspendTask && _containers.GetValueOrDefault(task.ContainerId)?.Starts > run)
                 return;
             try
@@ -51,7 +51,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
 
     public void Recover() => _hangsUntil = 0;
 
-    /// <summary>The power fails.</summary>
+    /// <summary>Simulates a power failure.</summary>
     public void ExitAll()
     {
         foreach (var container in Running.ToArray())
@@ -77,7 +77,7 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         host.Agent?.Hint(container.TaskId);
     }
 
-    /// <summary>Somebody deletes it by hand.</summary>
+    /// <summary>Simulates a manual deletion of the container.</summary>
     public void Lose(Container container)
     {
         cluster.Trace(() => $"{host.Id}: the container of {container.TaskId} is deleted by hand");
@@ -94,8 +94,8 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         _ => cluster.Random.Next(1, 50),
     });
 
-    /// <param name="agent">has made the call, and may have been killed since</param>
-    private ContainerObservation? Do(AgentLife agent, TaskRecord task, Step.Call call)
+    /// <param name="agent">The caller, which may have been killed since.</param>
+    private ContainerObservation? Do(AgentProcess agent, TaskRecord task, Step.Call call)
     {
         if (!cluster.IsHealed && cluster.Random.Next(50) == 0)
             throw new RuntimeException(RuntimeFailure.Unavailable, "the runtime does not answer");
@@ -141,9 +141,9 @@ internal sealed class SimulatedRuntime(SimulatedCluster cluster, Host host)
         if (Images.Is(wanted.Template.Container.Image, Images.Missing))
             throw new RuntimeException(RuntimeFailure.Rejected, "no such image");
         host.Storage?.Prepare(wanted);
-        var made = new Container(wanted);
-        if (!_containers.TryGetValue(made.Id, out var container))
-            _containers.Add(made.Id, container = made);
+        var created = new Container(wanted);
+        if (!_containers.TryGetValue(created.Id, out var container))
+            _containers.Add(created.Id, container = created);
         return container;
     }
 

@@ -2,25 +2,25 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>Takes the steps of one task, one after the other.</summary>
+/// <summary>Runs the steps of one task in sequence.</summary>
 internal sealed class TaskWork
 {
     private readonly SimulatedRuntime _runtime;
-    private readonly AgentLife _agent;
+    private readonly AgentProcess _agent;
     private Step.Call? _call;
     private DateTimeOffset? _wakesAt;
-    private bool _goesSoon;
+    private bool _isScheduled;
     private bool _isHinted;
 
-    public TaskWork(SimulatedRuntime runtime, AgentLife agent, TaskAndContainer first)
+    public TaskWork(SimulatedRuntime runtime, AgentProcess agent, TaskAndContainer first)
     {
         (_runtime, _agent, View) = (runtime, agent, first);
-        GoSoon();
+        ScheduleSteps();
     }
 
     public TaskAndContainer View { get; private set; }
 
-    /// <summary>The managers' word, or that they have none.</summary>
+    /// <summary>Applies a changed or removed assignment.</summary>
     public void Command(Func<TaskRecord, TaskRecord> change)
     {
         View = View with { Task = change(View.Task) };
@@ -30,28 +30,28 @@ internal sealed class TaskWork
             _call = null;
             View = TaskProgress.GiveUp(View);
         }
-        GoSoon();
+        ScheduleSteps();
     }
 
     public void Hint()
     {
         _isHinted = true;
-        GoSoon();
+        ScheduleSteps();
     }
 
-    private void GoSoon()
+    private void ScheduleSteps()
     {
-        if (_goesSoon)
+        if (_isScheduled)
             return;
-        _goesSoon = true;
+        _isScheduled = true;
         _agent.After(TimeSpan.Zero, () =>
         {
-            _goesSoon = false;
-            Go();
+            _isScheduled = false;
+            RunSteps();
         });
     }
 
-    private void Go()
+    private void RunSteps()
     {
         while (_call is null)
             switch (TaskStepper.Next(View.Task, View.Seen, _agent.Now))
@@ -86,14 +86,14 @@ internal sealed class TaskWork
             _agent.Save();
         _runtime.Make(View.Task, call, (found, error) =>
         {
-            // It may have been given up.
+            // The call may have been canceled.
             if (!ReferenceEquals(_call, call) || !_agent.IsAlive)
                 return;
             _call = null;
             Update(error is null
                 ? TaskProgress.Succeed(View, call, found)
                 : TaskProgress.Fail(View, call, error, new Moment(_agent.Now, 0)));
-            Go();
+            RunSteps();
         });
     }
 
@@ -105,7 +105,7 @@ internal sealed class TaskWork
         _agent.After(at - _agent.Now, () =>
         {
             _wakesAt = null;
-            Go();
+            RunSteps();
         });
     }
 

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>How much happened in the worlds: a simulation in which nothing gets done proves nothing.</summary>
+/// <summary>Counts events across simulation runs. A simulation that makes no progress proves nothing.</summary>
 internal sealed class Activity
 {
     private long _entries;
@@ -24,7 +24,7 @@ internal sealed class Activity
         _damaged += world.Members.Count(member => member.Disk.IsDamaged);
     }
 
-    /// <summary>What did not happen often enough in so many worlds; null when all did.</summary>
+    /// <summary>The first kind of event that was too rare for this number of runs; null if none was.</summary>
     public string? Missing(int worlds) => (_writes, _reads, _terms, _memberships, _installed) switch
     {
         var (writes, _, _, _, _) when writes < 10L * worlds => "acknowledged writes",

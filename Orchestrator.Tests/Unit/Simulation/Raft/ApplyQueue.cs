@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>The state machine of a process, and what waits for it: entries to be applied, reads to be answered.</summary>
+/// <summary>A process's state machine, with its pending entries and reads.</summary>
 internal sealed class ApplyQueue
 {
     private readonly World _world;
@@ -21,7 +21,7 @@ internal sealed class ApplyQueue
 
     public IMachine Machine { get; private set; }
 
-    /// <summary>As of what is applied.</summary>
+    /// <summary>The membership as of the last applied entry.</summary>
     public Membership Membership { get; private set; }
 
     public void Add(ImmutableArray<LogEntry> committed)
@@ -40,10 +40,10 @@ internal sealed class ApplyQueue
             _world.Users.Refused(_process, read.Ticket);
         else
             _reads.Add(read);
-        AnswerReads();
+        ServeReads();
     }
 
-    /// <summary>The state becomes that of a snapshot from the leader.</summary>
+    /// <summary>Replaces the state with a snapshot from the leader.</summary>
     public void Restore(StoredSnapshot snapshot)
     {
         Machine = _world.Users.Restore(snapshot.State);
@@ -51,7 +51,7 @@ internal sealed class ApplyQueue
         while (_entries.TryPeek(out var entry) && entry.Index <= Machine.Applied.Index)
             _entries.Dequeue();
         _world.Checker.Applied(_process);
-        AnswerReads();
+        ServeReads();
     }
 
     private void PlanApply(long delay) => _world.Time.After(delay, () => _process.Input(ApplyAll));
@@ -76,10 +76,10 @@ internal sealed class ApplyQueue
         _world.Checker.Applied(_process);
         _process.Core.Applied(entry.Index);
         _world.Users.Applied(_process, outcome);
-        AnswerReads();
+        ServeReads();
     }
 
-    private void AnswerReads()
+    private void ServeReads()
     {
         for (var i = _reads.Count - 1; i >= 0; i--)
         {

@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>All rules of the safety phase, asked after every event. It sees more than any member does: all disks, all history.</summary>
+/// <summary>Checks all safety invariants after every event, with access to all disks and the whole history.</summary>
 internal sealed class Checker
 {
     private readonly LeaderChecker _leaders;
@@ -29,10 +29,10 @@ internal sealed class Checker
     /// <summary>How many terms had a leader.</summary>
     public int Leaderships => _leaders.Count;
 
-    /// <summary>The core of the process has just been told something.</summary>
+    /// <summary>Called after each input to the process's Raft core.</summary>
     public void Observe(MemberProcess process) => _leaders.Observe(process);
 
-    /// <summary>The process is about to do this.</summary>
+    /// <summary>Called before the process handles this output of its Raft core.</summary>
     public void Took(MemberProcess process, Ready ready)
     {
         if (ready.Flush is { } flush)
@@ -51,9 +51,9 @@ internal sealed class Checker
             _logs.Committed(process, entry);
     }
 
-    /// <summary>The process's disk has a new content.</summary>
+    /// <summary>Called after the process's disk content changes.</summary>
     public void Flushed(MemberProcess process) => _durability.Flushed(process.Member);
 
-    /// <summary>The process's state machine has a new state.</summary>
+    /// <summary>Called after the process's state machine changes.</summary>
     public void Applied(MemberProcess process) => Ledger.RequireSame(process);
 }

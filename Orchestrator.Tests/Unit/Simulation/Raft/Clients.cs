@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>All clients, and which of them waits for what.</summary>
+/// <summary>All clients, and the pending request of each.</summary>
 internal sealed class Clients : IApplication
 {
     private const int Count = 6;
@@ -27,10 +27,10 @@ internal sealed class Clients : IApplication
 
     public void Started(MemberProcess process)
     {
-        // They ask whoever is there.
+        // Clients pick a member for each request.
     }
 
-    /// <summary>Never the same twice.</summary>
+    /// <summary>Returns a unique request ticket.</summary>
     public ulong NextTicket(Client client)
     {
         _byTicket.Add(++_tickets, client);

@@ -3,10 +3,9 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>What a client asks of the state machine: put the value behind those of the key.</summary>
-/// <param name="Client">who asks</param>
-/// <param name="Sequence">counts the client's operations; a repetition has the same</param>
-/// <param name="Padding">bytes that make it bigger and mean nothing</param>
+/// <summary>A state machine command: appends the value to the key's history.</summary>
+/// <param name="Sequence">Numbers the client's operations. A retry has the same number.</param>
+/// <param name="Padding">The number of filler bytes.</param>
 internal readonly record struct Command(int Client, int Sequence, int Key, int Value, int Padding)
 {
     private const int Size = 4 * sizeof(int);
@@ -31,8 +30,8 @@ internal readonly record struct Command(int Client, int Sequence, int Key, int V
     }
 }
 
-/// <summary>What applying an entry did.</summary>
-/// <param name="Command">null when the entry is not a command</param>
-/// <param name="HadEffect">false: a repetition, or no command</param>
-/// <param name="Value">of the key, now</param>
+/// <summary>The result of applying an entry.</summary>
+/// <param name="Command">Null if the entry is not a command.</param>
+/// <param name="HadEffect">False for a duplicate command, or if there is no command.</param>
+/// <param name="Value">The key's value afterwards.</param>
 internal readonly record struct Outcome(LogEntry Entry, Command? Command, bool HadEffect, ulong Value);

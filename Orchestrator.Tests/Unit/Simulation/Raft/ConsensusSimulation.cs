@@ -2,16 +2,16 @@ using System.Globalization;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>One seed: a group in a bad world, where nothing wrong may happen; then in a good one, where all must come right.</summary>
+/// <summary>Runs one seed: checks Raft's safety while faults are injected, then its liveness after healing.</summary>
 internal static class ConsensusSimulation
 {
-    /// <summary>A healed group has this long to come to rest.</summary>
+    /// <summary>A healed group must converge within this time.</summary>
     private const int LivenessTicks = 60 * World.ElectionTicks;
 
-    private const int TicksBetweenLooks = 5;
+    private const int PollTicks = 5;
 
-    /// <param name="size">first members of the group</param>
-    /// <returns>what was found; a failing seed is run again to tell its last events</returns>
+    /// <param name="size">The initial number of members.</param>
+    /// <returns>The result. A failing seed is run again to trace its last events.</returns>
     public static SimulationResult Run(int seed, int size)
     {
         var result = Run(seed, size, isTraced: false);
@@ -31,7 +31,7 @@ internal static class ConsensusSimulation
         }
         catch (Exception e)
         {
-            // Whatever the core throws is a find, of whatever type it is.
+            // An exception of any type counts as a failure.
             return result with { Failure = e };
         }
     }
@@ -51,7 +51,7 @@ internal static class ConsensusSimulation
             SafetyViolation.Unless(world.Time.Now < end, "liveness", () => string.Create(CultureInfo.InvariantCulture,
                 $"{LivenessTicks} ticks after everything was healed: {missing}"));
             world.Operator.Repair();
-            RunUntil(world, world.Time.Now + (TicksBetweenLooks * Timeline.Tick));
+            RunUntil(world, world.Time.Now + (PollTicks * Timeline.Tick));
         }
     }
 
@@ -63,19 +63,18 @@ internal static class ConsensusSimulation
     }
 }
 
-/// <summary>What a seed came to.</summary>
 internal sealed record SimulationResult
 {
     public required int Seed { get; init; }
 
-    /// <summary>First members of the group.</summary>
+    /// <summary>The initial number of members.</summary>
     public required int Size { get; init; }
 
     public required World World { get; init; }
 
     public required string Phase { get; init; }
 
-    /// <summary>Null when no rule was broken.</summary>
+    /// <summary>Null if no invariant was violated.</summary>
     public Exception? Failure { get; init; }
 
     public override string ToString() => ToString(lastEvents: 150);

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>
-/// The real cores in simulated worlds. <c>SEED=n</c> runs that world only.
+/// Simulates groups of production Raft cores. <c>SEED=n</c> runs a single seed.
 /// Many more seeds: <c>scripts/simulation/simulate.sh</c>.
 /// </summary>
 [TestFixture(3)]
@@ -29,7 +29,7 @@ public sealed class ConsensusSimulationTests(int size)
     }
 
     [Test]
-    public void The_same_seed_gives_the_same_world()
+    public void The_same_seed_gives_the_same_Raft_run()
     {
         var one = ConsensusSimulation.Run(1, size).World;
         var other = ConsensusSimulation.Run(1, size).World;

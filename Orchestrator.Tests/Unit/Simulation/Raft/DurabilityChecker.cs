@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Rules about what a member may say: nothing that a crash in the next moment would make untrue.</summary>
+/// <summary>Checks that a member sends a message only after the state that it implies is durable.</summary>
 internal sealed class DurabilityChecker
 {
     private readonly Dictionary<(MemberId Voter, ulong Term), MemberId> _votes = [];
@@ -16,7 +16,7 @@ internal sealed class DurabilityChecker
             "hard state only grows", () => $"{process.Member.Id} {old} -> {next}");
     }
 
-    /// <summary>Remembers each vote that ever was durable.</summary>
+    /// <summary>Records every vote that was ever durable.</summary>
     public void Flushed(SimulatedMember member)
     {
         var (term, vote) = member.Disk.HardState;
@@ -31,25 +31,25 @@ internal sealed class DurabilityChecker
         var member = process.Member;
         SafetyViolation.Unless(message.From == member.Id && message.To != member.Id, "members speak for themselves",
             () => $"{member.Id} sends {message}");
-        // These bind nobody.
+        // Pre-vote messages promise nothing.
         if (message is Message.PreVote or Message.PreVoteReply)
             return;
         Flushed(member);
-        Backed(message, message.Term <= member.Disk.HardState.Term);
+        RequireDurable(message, message.Term <= member.Disk.HardState.Term);
         switch (message)
         {
             case Message.Vote:
-                Backed(message, Voted(member.Id, message.Term, member.Id));
+                RequireDurable(message, Voted(member.Id, message.Term, member.Id));
                 break;
             case Message.VoteReply { Granted: true }:
-                Backed(message, Voted(member.Id, message.Term, message.To));
+                RequireDurable(message, Voted(member.Id, message.Term, message.To));
                 break;
             case Message.AppendReply { Accepted: true } reply:
-                Backed(message, member.Disk.Holds(reply.Match));
+                RequireDurable(message, member.Disk.Holds(reply.Match));
                 break;
-            // "Installed" only says from where the log may be tried.
+            // An "Installed" reply is only a hint about where log replication may resume.
             case Message.SnapshotReply { Installed: false } reply:
-                Backed(message, member.Disk.Received(reply.Position) >= reply.Next);
+                RequireDurable(message, member.Disk.Received(reply.Position) >= reply.Next);
                 break;
         }
     }
@@ -57,6 +57,6 @@ internal sealed class DurabilityChecker
     private bool Voted(MemberId voter, ulong term, MemberId candidate) =>
         _votes.TryGetValue((voter, term), out var vote) && vote == candidate;
 
-    private static void Backed(Message message, bool isBacked) =>
-        SafetyViolation.Unless(isBacked, "durable before sent", () => $"{message}");
+    private static void RequireDurable(Message message, bool isDurable) =>
+        SafetyViolation.Unless(isDurable, "durable before sent", () => $"{message}");
 }

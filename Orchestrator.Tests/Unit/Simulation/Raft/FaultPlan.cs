@@ -1,13 +1,13 @@
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>What goes wrong, and when it is over again. Ends when the world is healed.</summary>
+/// <summary>Injects random faults and schedules their recovery, until the world is healed.</summary>
 internal sealed class FaultPlan(World world)
 {
-    private const int LongestTicks = 60;
+    private const int MaxFaultTicks = 60;
 
     public void Begin() => PlanNext();
 
-    /// <summary>The process dies now and is started again later.</summary>
+    /// <summary>Crashes the process now and restarts it later.</summary>
     public void CrashFor(SimulatedMember member, int ticks)
     {
         member.Crash();
@@ -29,7 +29,7 @@ internal sealed class FaultPlan(World world)
         var weighted = new (int Weight, Action Act)[]
         {
             (profile.Partitions, Partition), (profile.Partitions, world.Network.Heal), (profile.Crashes, CrashSome),
-            (profile.Pauses, PauseOne), (profile.Pauses, HangADisk), (profile.Damages, DamageOne), (1, SpoilASnapshot),
+            (profile.Pauses, PauseOne), (profile.Pauses, HangADisk), (profile.Damages, DamageOne), (1, CorruptSnapshot),
             (1, () => HintPeers(world.AnyMember())),
         };
         var at = world.Random.Next(weighted.Sum(choice => choice.Weight));
@@ -58,7 +58,7 @@ internal sealed class FaultPlan(World world)
         }
     }
 
-    /// <param name="isCut">by places in a random order of the members; the default of a chain is "not neighbours"</param>
+    /// <param name="isCut">Takes two positions in a random order of the members.</param>
     private void CutWhere(Func<int, int, bool> isCut)
     {
         var members = world.Members.Select(member => member.Id).ToArray();
@@ -69,16 +69,16 @@ internal sealed class FaultPlan(World world)
                     world.Network.Cut(members[from], members[to]);
     }
 
-    /// <summary>One, or all of them at once as when the power fails.</summary>
+    /// <summary>Crashes one member, or all at once as in a power failure.</summary>
     private void CrashSome()
     {
         if (world.Chance(0.9))
         {
-            CrashFor(world.AnyMember(), world.Random.Next(1, LongestTicks));
+            CrashFor(world.AnyMember(), world.Random.Next(1, MaxFaultTicks));
             return;
         }
         foreach (var member in world.Members)
-            CrashFor(member, world.Random.Next(1, LongestTicks));
+            CrashFor(member, world.Random.Next(1, MaxFaultTicks));
     }
 
     private void PauseOne()
@@ -88,13 +88,13 @@ internal sealed class FaultPlan(World world)
             return;
         world.Trace?.Add($"{member.Id} is stopped");
         process.Pause();
-        world.Time.After(world.Random.Next(1, LongestTicks) * Timeline.Tick, process.Resume);
+        world.Time.After(world.Random.Next(1, MaxFaultTicks) * Timeline.Tick, process.Resume);
     }
 
     private void HangADisk() =>
-        world.AnyMember().Process?.Flushes.Hang(world.Random.Next(1, LongestTicks) * Timeline.Tick);
+        world.AnyMember().Process?.Flushes.Hang(world.Random.Next(1, MaxFaultTicks) * Timeline.Tick);
 
-    /// <summary>Only while those that are left can still decide: what a quorum loses is lost.</summary>
+    /// <summary>Damages a disk only if a quorum remains intact. Data lost by a quorum cannot be recovered.</summary>
     private void DamageOne()
     {
         var member = world.AnyMember();
@@ -102,16 +102,16 @@ internal sealed class FaultPlan(World world)
             return;
         world.Trace?.Add($"the disk of {member.Id} is damaged");
         member.Disk.IsDamaged = true;
-        CrashFor(member, world.Random.Next(1, LongestTicks));
+        CrashFor(member, world.Random.Next(1, MaxFaultTicks));
     }
 
-    private void SpoilASnapshot()
+    private void CorruptSnapshot()
     {
         if (world.AnyMember().Process is { } process)
             process.Snapshots.IsUnreadable = true;
     }
 
-    /// <summary>Some notice that the connection broke; also when it is only the connection.</summary>
+    /// <summary>Reports a broken connection to some peers. The member itself may still be alive.</summary>
     private void HintPeers(SimulatedMember lost)
     {
         foreach (var member in world.Members)

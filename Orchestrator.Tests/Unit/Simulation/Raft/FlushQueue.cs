@@ -2,13 +2,13 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>The one flush of a process that is under way.</summary>
+/// <summary>A process's flush in progress. There is at most one.</summary>
 internal sealed class FlushQueue(World world, MemberProcess process)
 {
     private Flush? _current;
     private long _hangsUntil;
 
-    /// <summary>Since when a flush is under way, in own ticks; null when none is.</summary>
+    /// <summary>When the current flush began, in the process's ticks; null if there is none.</summary>
     public long? Since { get; private set; }
 
     public void Begin(Flush flush)
@@ -19,10 +19,10 @@ internal sealed class FlushQueue(World world, MemberProcess process)
         PlanEnd();
     }
 
-    /// <summary>The disk says nothing, good or bad, for so long.</summary>
+    /// <summary>For this long, flushes neither complete nor fail.</summary>
     public void Hang(long time) => _hangsUntil = world.Time.Now + time;
 
-    /// <summary>A crash: of what is under way only a part reached the disk, or all of it and nobody was told.</summary>
+    /// <summary>Simulates a crash: part or all of the current flush reaches the disk, unacknowledged.</summary>
     public void Die()
     {
         if (_current is { } flush)

@@ -2,37 +2,37 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>What a group is there for: a state that its members replicate, and those who use it.</summary>
+/// <summary>The application on top of a Raft group: its state machine and its clients.</summary>
 internal interface IApplication
 {
-    /// <summary>Nobody waits for an answer any more, and nobody will ask again.</summary>
+    /// <summary>No request is pending, and no more will be sent.</summary>
     bool AreDone { get; }
 
     void Begin();
 
-    /// <param name="saved">as <see cref="IMachine.Save"/> made it; empty for a state without any history</param>
+    /// <param name="saved">The output of <see cref="IMachine.Save"/>; empty for the initial state.</param>
     IMachine Restore(byte[] saved);
 
-    /// <param name="small">limits that are reached by the commands of <see cref="Register"/></param>
+    /// <param name="small">Limits low enough for the commands of <see cref="Register"/> to reach them.</param>
     RaftOptions Limit(RaftOptions small);
 
-    /// <summary>A member begins another life.</summary>
+    /// <summary>Called when a member's process starts or restarts.</summary>
     void Started(MemberProcess process);
 
     void Applied(MemberProcess process, Outcome outcome);
 
-    /// <summary>The member's state is new enough for the read that it was asked for.</summary>
+    /// <summary>Called when the member's state is recent enough to serve the read.</summary>
     void MayRead(MemberProcess process, ulong ticket);
 
     void Refused(MemberProcess process, ulong ticket);
 }
 
-/// <summary>One copy of a replicated state.</summary>
+/// <summary>One replica of a state machine.</summary>
 internal interface IMachine
 {
     LogPosition Applied { get; }
 
-    /// <summary>Copies that have applied the same have the same.</summary>
+    /// <summary>Equal on replicas that have applied the same entries.</summary>
     ulong Digest { get; }
 
     Outcome Apply(LogEntry entry);

@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Rules about who leads, and for how long without being entitled to.</summary>
+/// <summary>Invariants on leader election and on how soon a leader must step down.</summary>
 internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships, Terms terms)
 {
     private readonly Dictionary<ulong, MemberProcess> _leaders = [];
@@ -14,7 +14,7 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
     public void Observe(MemberProcess process)
     {
         var seen = _seen.GetOrCreateValue(process);
-        RequireOnlyForward(process, seen);
+        RequireMonotonic(process, seen);
         if (!process.Leads)
         {
             seen.LeadsSince = null;
@@ -22,13 +22,13 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
         }
         if (seen.LeadsSince is null || seen.Term != seen.LeadsInTerm)
             Begin(process, seen);
-        RequireLivingDisk(process, seen.LeadsSince!.Value);
+        RequireResponsiveDisk(process, seen.LeadsSince!.Value);
         if (!ReferenceEquals(seen.Membership, process.Core.Membership))
             (seen.Membership, seen.MembershipSince) = (process.Core.Membership, process.Ticks);
         RequireQuorum(process, Math.Max(seen.LeadsSince.Value, seen.MembershipSince));
     }
 
-    private void RequireOnlyForward(MemberProcess process, Seen seen)
+    private void RequireMonotonic(MemberProcess process, Seen seen)
     {
         var core = process.Core;
         SafetyViolation.Unless(core.Term >= seen.Term, "terms only grow", () => $"{Name(process)} {seen.Term} -> {core.Term}");
@@ -53,14 +53,14 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
             "election safety", () => $"{Name(process)} leads in term {core.Term}, as did {Name(_leaders[core.Term])}");
         SafetyViolation.Unless(core.LastPosition.Index >= ledger.LastBefore(core.Term), "leader completeness",
             () => $"{Name(process)} leads term {core.Term} with a log to {core.LastPosition}; {ledger.Count} are committed");
-        // One whose office ends with an entry that is not committed yet may be the only one who has that entry.
+        // A voter whose removal or demotion is still uncommitted may lead: it may be the only one with that entry.
         var id = process.Member.Id;
         SafetyViolation.Unless(core.Membership.IsVoter(id) || memberships.Before(core.Membership)?.IsVoter(id) == true,
             "only voters lead", () => Name(process));
     }
 
-    /// <summary>A flush that has not come back for an election timeout takes a leader's office.</summary>
-    private static void RequireLivingDisk(MemberProcess process, long since)
+    /// <summary>A leader must step down when a flush hangs for an election timeout.</summary>
+    private static void RequireResponsiveDisk(MemberProcess process, long since)
     {
         if (process.Flushes.Since is not { } flushing)
             return;
@@ -69,8 +69,8 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
             () => $"{Name(process)} leads term {process.Core.Term}, its flush has been out for {hung} ticks");
     }
 
-    /// <summary>Two timeouts, because the core may look only once in each.</summary>
-    /// <param name="since">when it began to lead this very membership, in own ticks</param>
+    /// <summary>Allows two election timeouts, because the core may check its quorum only once per timeout.</summary>
+    /// <param name="since">When the process began to lead the current membership, in its own ticks.</param>
     private static void RequireQuorum(MemberProcess process, long since)
     {
         if (process.Ticks - since <= 2 * World.ElectionTicks)
@@ -92,7 +92,7 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
 
     private static string Name(MemberProcess process) => $"member {process.Member.Id}";
 
-    /// <summary>What was last seen of one life of a member.</summary>
+    /// <summary>The last observed state of one process.</summary>
     private sealed class Seen
     {
         public ulong Term { get; set; }

@@ -2,23 +2,21 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>
-/// The one true history: every entry that any member ever took as committed, and what a state machine that never crashes makes of it.
-/// </summary>
-/// <param name="model">a state machine that has applied nothing</param>
+/// <summary>The reference log: every entry that any member committed, applied to a model that never crashes.</summary>
+/// <param name="model">A state machine in its initial state.</param>
 internal sealed class Ledger(LinearizabilityChecker history, IMachine model)
 {
     private readonly List<Line> _lines = [];
 
     public ulong Count => (ulong)_lines.Count;
 
-    /// <summary>Of all that is committed.</summary>
+    /// <summary>The digest of all committed entries.</summary>
     public ulong Digest => model.Digest;
 
-    /// <summary>How many changes of the membership are committed.</summary>
+    /// <summary>The number of committed membership changes.</summary>
     public int Memberships { get; private set; }
 
-    /// <summary>As of the last committed membership entry; null while there was none.</summary>
+    /// <summary>The last committed membership; null before the first change.</summary>
     public Membership? Membership { get; private set; }
 
     public LogEntry? Entry(ulong index) => index >= 1 && index <= Count ? _lines[(int)index - 1].Entry : null;
@@ -32,8 +30,8 @@ internal sealed class Ledger(LinearizabilityChecker history, IMachine model)
         return (ulong)index;
     }
 
-    /// <summary>A member takes the entry as committed.</summary>
-    /// <param name="term">the member's; the entry was committed in it or before</param>
+    /// <summary>Called when a member treats the entry as committed.</summary>
+    /// <param name="term">The member's term. The entry was committed in it or earlier.</param>
     public void Committed(MemberId by, LogEntry entry, ulong term)
     {
         if (Entry(entry.Index) is { } known)
@@ -54,7 +52,7 @@ internal sealed class Ledger(LinearizabilityChecker history, IMachine model)
         history.Committed(outcome);
     }
 
-    /// <summary>The state of the process must be that of the model at the same place.</summary>
+    /// <summary>The process's state must equal the model's state at the same index.</summary>
     public void RequireSame(MemberProcess process)
     {
         var machine = process.Applies.Machine;
@@ -69,6 +67,6 @@ internal sealed class Ledger(LinearizabilityChecker history, IMachine model)
                 + (line.Digest == machine.Digest ? "" : "; the contents differ"));
     }
 
-    /// <param name="Term">an upper bound of the term in which it was committed</param>
+    /// <param name="Term">An upper bound on the term in which the entry was committed.</param>
     private readonly record struct Line(LogEntry Entry, ulong Term, ulong Digest);
 }

@@ -1,9 +1,9 @@
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>
-/// Decides whether the clients' history is linearizable. The log gives the order to be checked: a write stands where it first took
-/// effect, a read behind the index that was applied when it was answered. That order is right exactly if no operation stands before
-/// one that had ended before it began, and every read saw what stands before it. Both are decided as the events come.
+/// Checks incrementally that the clients' history is linearizable. The log gives the order: a write is placed where it
+/// first took effect, and a read after the applied index at which it was served. That order is valid if and only if no
+/// operation precedes one that ended before it began, and every read saw the writes that precede it.
 /// </summary>
 internal sealed class LinearizabilityChecker
 {
@@ -15,7 +15,7 @@ internal sealed class LinearizabilityChecker
 
     public int CompletedReads { get; private set; }
 
-    /// <summary>A client asks.</summary>
+    /// <summary>Called when a client starts an operation.</summary>
     public void Begin(Operation operation)
     {
         operation.Floor = _latestEnd;
@@ -23,7 +23,7 @@ internal sealed class LinearizabilityChecker
             _writes.Add((write.Client, write.Sequence), operation);
     }
 
-    /// <summary>The next entry of the log is known.</summary>
+    /// <summary>Called for each newly committed entry.</summary>
     public void Committed(Outcome outcome)
     {
         if (!outcome.HadEffect || outcome.Command is not { } command)
@@ -38,7 +38,7 @@ internal sealed class LinearizabilityChecker
         _values[command.Key].Add(new ValueAt(outcome.Entry.Index, outcome.Value));
     }
 
-    /// <summary>A client was told that its write is done.</summary>
+    /// <summary>Called when a write is acknowledged to its client.</summary>
     public void EndWrite(Operation operation)
     {
         SafetyViolation.Unless(operation.Index > 0, "nothing acknowledged is lost", () => $"{operation.Write}");
@@ -46,20 +46,20 @@ internal sealed class LinearizabilityChecker
         CompletedWrites++;
     }
 
-    /// <summary>A client got an answer.</summary>
-    /// <param name="index">applied by the member that answered</param>
+    /// <summary>Called when a read returns.</summary>
+    /// <param name="index">The applied index of the member that served the read.</param>
     public void EndRead(Operation operation, ulong index, ulong value)
     {
         SafetyViolation.Unless(index >= operation.Floor, "reads are not stale",
             () => $"client {operation.Client} read at {index}, begun behind {operation.Floor}");
-        var expected = ValueBehind(operation.Key, index);
+        var expected = ValueAsOf(operation.Key, index);
         SafetyViolation.Unless(value == expected, "reads see the writes before them",
             () => $"client {operation.Client} read {value:x} at {index}, expected {expected:x}");
         _latestEnd = Math.Max(_latestEnd, index);
         CompletedReads++;
     }
 
-    private ulong ValueBehind(int key, ulong index)
+    private ulong ValueAsOf(int key, ulong index)
     {
         var values = _values[key];
         var at = values.Count - 1;
@@ -71,15 +71,13 @@ internal sealed class LinearizabilityChecker
     private readonly record struct ValueAt(ulong Index, ulong Value);
 }
 
-/// <summary>Something that a client wants, from its first asking to the answer.</summary>
-/// <param name="Client">who</param>
-/// <param name="Key">of what</param>
-/// <param name="Write">null: a read</param>
+/// <summary>A client operation, from its first attempt to its response.</summary>
+/// <param name="Write">Null for a read.</param>
 internal sealed record Operation(int Client, int Key, Command? Write)
 {
-    /// <summary>The latest place in the log of all that had ended when this began.</summary>
+    /// <summary>The highest log index of all operations that had ended when this one began.</summary>
     public ulong Floor { get; set; }
 
-    /// <summary>Of a write: where it took effect; 0 when it did not yet.</summary>
+    /// <summary>The log index at which a write took effect; 0 until then.</summary>
     public ulong Index { get; set; }
 }

@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Rules about logs: what is where is the same everywhere, and what is committed stays.</summary>
+/// <summary>Log invariants: log matching, and committed entries are never lost.</summary>
 internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker memberships, Terms terms)
 {
     private readonly Dictionary<LogPosition, Known> _known = [];
@@ -16,7 +16,7 @@ internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker m
         var previous = Previous(disk, first);
         foreach (var entry in flush.Entries)
         {
-            See(process, previous, entry);
+            RequireLogMatching(process, previous, entry);
             RequireKept(process, disk, entry);
             previous = entry.Position;
         }
@@ -28,7 +28,7 @@ internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker m
         var previous = append.Previous;
         foreach (var entry in append.Entries)
         {
-            See(process, previous, entry);
+            RequireLogMatching(process, previous, entry);
             previous = entry.Position;
             if (entry.Index <= ledger.LastBefore(append.Term))
                 SafetyViolation.Unless(ledger.Entry(entry.Index)!.Value.Term == entry.Term, "leader completeness",
@@ -46,8 +46,8 @@ internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker m
             RequireQuorumHolds(process, entry.Position);
     }
 
-    /// <summary>Two logs with the same place have the same entry there and, by induction, the same before it.</summary>
-    private void See(MemberProcess process, LogPosition? previous, LogEntry entry)
+    /// <summary>Log matching: equal index and term imply the same entry and, by induction, the same prefix.</summary>
+    private void RequireLogMatching(MemberProcess process, LogPosition? previous, LogEntry entry)
     {
         if (!_known.TryGetValue(entry.Position, out var known))
         {
@@ -65,37 +65,37 @@ internal sealed class LogChecker(World world, Ledger ledger, MembershipChecker m
     {
         if (disk.Entry(entry.Index) is not { } old || old.Term == entry.Term)
             return;
-        SafetyViolation.Unless(MayBeCut(process, old.Position), "what is committed is never cut",
+        SafetyViolation.Unless(MayTruncate(process, old.Position), "what is committed is never cut",
             () => $"{process.Member.Id} replaces {old.Position} by {entry.Position}");
     }
 
     private void RequireKeptBehind(MemberProcess process, SimulatedDisk disk, ulong last)
     {
         if (disk.Entry(last + 1) is { } cut)
-            SafetyViolation.Unless(MayBeCut(process, cut.Position), "what is committed is never cut",
+            SafetyViolation.Unless(MayTruncate(process, cut.Position), "what is committed is never cut",
                 () => $"{process.Member.Id} cuts {cut.Position}");
     }
 
     /// <summary>
-    /// What was committed in a later term may be: a leader in between did not have it, and a member that still hears that one
-    /// is none of those whose copies were counted.
+    /// An entry that was committed in a later term may be truncated. A leader of a term in between lacked the entry,
+    /// and a member that still follows that leader was not counted in the entry's quorum.
     /// </summary>
-    private bool MayBeCut(MemberProcess process, LogPosition position) =>
+    private bool MayTruncate(MemberProcess process, LogPosition position) =>
         ledger.Entry(position.Index)?.Term != position.Term || position.Index > ledger.LastBefore(process.LogTerm);
 
     /// <summary>
-    /// The quorum is that of the leader's membership, or of the one before it: a change may have come between the commit and
-    /// the moment in which it shows. One that only the leader's memory holds is known to nobody but the leader.
+    /// Accepts a quorum of the leader's current or previous membership, because a change may come between the commit
+    /// and its observation here. Only the leader knows a membership that exists only in its memory.
     /// </summary>
     private void RequireQuorumHolds(MemberProcess process, LogPosition position)
     {
         var now = process.Core.Membership;
         var before = memberships.Before(now) ?? process.Core.PreviousMembership;
-        SafetyViolation.Unless(Holders(now, position) || (before is not null && Holders(before, position)),
+        SafetyViolation.Unless(QuorumHolds(now, position) || (before is not null && QuorumHolds(before, position)),
             "a quorum has what is committed", () => $"{process.Member.Id} commits {position} in term {process.Core.Term}");
     }
 
-    private bool Holders(Membership membership, LogPosition position)
+    private bool QuorumHolds(Membership membership, LogPosition position)
     {
         var voters = 0;
         var holders = 0;

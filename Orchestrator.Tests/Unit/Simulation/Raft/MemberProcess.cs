@@ -2,9 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>
-/// One life of a member: gives its core what happens, and does what the core wants done. A crash may come between any two calls.
-/// </summary>
+/// <summary>One run of a member: drives its Raft core. The process may crash between any two calls.</summary>
 internal sealed class MemberProcess
 {
     private readonly World _world;
@@ -35,16 +33,16 @@ internal sealed class MemberProcess
 
     public bool IsPaused { get; private set; }
 
-    /// <summary>Term in which the log was last changed; what waits for the disk may be of an earlier one than the core is in.</summary>
+    /// <summary>The term in which the log last changed. Unflushed changes may predate the core's term.</summary>
     public ulong LogTerm { get; private set; }
 
-    /// <summary>Ticks of its own clock since it started.</summary>
+    /// <summary>Ticks of the process's own clock since its start.</summary>
     public long Ticks { get; private set; }
 
-    /// <summary>What the core was told since it was last asked what to do.</summary>
+    /// <summary>The number of inputs to the core since its output was last taken.</summary>
     public int InputsSinceWork { get; private set; }
 
-    /// <summary>When each other member was last heard of, in own ticks.</summary>
+    /// <summary>When the last message from each peer arrived, in the process's ticks.</summary>
     public Dictionary<MemberId, long> Heard { get; } = [];
 
     public ApplyQueue Applies => _applies;
@@ -61,7 +59,7 @@ internal sealed class MemberProcess
         _flushes.Die();
     }
 
-    /// <summary>As by SIGSTOP: nothing is lost, everything waits.</summary>
+    /// <summary>Pauses the process, like SIGSTOP. Inputs are queued, not lost.</summary>
     public void Pause() => IsPaused = true;
 
     public void Resume()
@@ -95,17 +93,17 @@ internal sealed class MemberProcess
         Core.Step(message);
     });
 
-    /// <summary>It is said that the connection to this one broke.</summary>
+    /// <summary>Notifies the core that the connection to the peer broke.</summary>
     public void LosePeer(MemberId peer) => Input(() =>
     {
         Count(peer);
         Core.PeerLost(peer);
     });
 
-    /// <summary>How often something was heard of this one: a message, or that the connection broke.</summary>
+    /// <summary>The number of messages and connection failures seen from the peer.</summary>
     public long HeardCount(MemberId peer) => _heardCounts.GetValueOrDefault(peer);
 
-    /// <summary>Lets something happen to the core, now or, when the process is stopped, after that.</summary>
+    /// <summary>Runs an input on the core now, or when the paused process resumes.</summary>
     public void Input(Action input)
     {
         if (!IsAlive)
@@ -116,7 +114,7 @@ internal sealed class MemberProcess
             Handle(input);
     }
 
-    /// <summary>False when the process crashed in this moment.</summary>
+    /// <summary>A random crash point. Returns false if the process has crashed.</summary>
     public bool Survives()
     {
         if (IsAlive && _world.Chance(_world.Profile.CrashPoints) && !_world.IsHealed)

@@ -2,14 +2,14 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Rules about changes of the membership, seen when a leader appends one.</summary>
+/// <summary>Invariants on membership changes, checked when a leader appends one.</summary>
 internal sealed class MembershipChecker(Membership first, Terms terms)
 {
     private readonly Dictionary<LogPosition, Change> _current = [];
     private readonly List<Change> _changes = [new Change(default, first, null)];
 
-    /// <summary>An entry was seen for the first time.</summary>
-    /// <param name="previous">null when what is before it is not known</param>
+    /// <summary>Called when an entry is seen for the first time.</summary>
+    /// <param name="previous">Null if the preceding entry is unknown.</param>
     public void Appended(MemberProcess process, LogPosition? previous, LogEntry entry)
     {
         var current = Current(previous);
@@ -25,11 +25,11 @@ internal sealed class MembershipChecker(Membership first, Terms terms)
             _current[entry.Position] = current;
     }
 
-    /// <summary>The membership that this one took the place of; null when there was none or it is not known.</summary>
+    /// <summary>The membership that this one replaced; null if there was none or it is unknown.</summary>
     public Membership? Before(Membership membership) =>
         _changes.FindLast(change => Same(change.Membership, membership))?.Previous?.Membership;
 
-    /// <summary>All memberships that are in force or may still come into force.</summary>
+    /// <summary>The committed membership and all that may still be committed.</summary>
     public IEnumerable<Membership> Possible(Ledger ledger)
     {
         var committed = _changes.FindLast(change => ledger.Entry(change.At.Index)?.Term == change.At.Term) ?? _changes[0];

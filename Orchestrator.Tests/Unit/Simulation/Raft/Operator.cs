@@ -2,19 +2,19 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Changes the membership, moves the leadership, has snapshots taken; replaces members that are lost.</summary>
+/// <summary>Changes the membership, transfers leadership, triggers snapshots and replaces lost members.</summary>
 internal sealed class Operator(World world)
 {
-    private const int MostMembers = 7;
+    private const int MaxMembers = 7;
 
-    /// <summary>Of no member, ever.</summary>
+    /// <summary>An ID that no member ever has.</summary>
     private static readonly MemberId Unknown = new(ulong.MaxValue);
 
     private int _addresses;
 
     public void Begin() => PlanNext();
 
-    /// <summary>One step towards a group in which every member lives.</summary>
+    /// <summary>Removes one member with a damaged disk, or promotes one learner.</summary>
     public void Repair()
     {
         if (world.Leader() is not { Process: { } process })
@@ -46,11 +46,11 @@ internal sealed class Operator(World world)
         else if (choice < snapshots + changes + transfers)
             Transfer();
         else
-            AskTheImpossible();
+            ProposeInvalid();
     }
 
-    /// <summary>No leader takes these, whatever state it is in.</summary>
-    private void AskTheImpossible()
+    /// <summary>A leader in any state must reject these proposals.</summary>
+    private void ProposeInvalid()
     {
         if (world.AnyLeader() is not { Process: { } process })
             return;
@@ -71,21 +71,21 @@ internal sealed class Operator(World world)
 
     private void ChangeMembership()
     {
-        RetireARemovedOne();
+        RetireRemovedMembers();
         if (world.AnyLeader() is not { Process: { } process } || process.Core.Membership.Members.IsEmpty)
             return;
         if (Next(process.Core.Membership) is { } next)
             Change(process, next);
     }
 
-    /// <summary>Null: nothing that would be wise.</summary>
+    /// <summary>A random membership change; null if the chosen one does not apply.</summary>
     private Membership? Next(Membership now)
     {
         var members = now.Members;
         var any = members[world.Random.Next(members.Length)];
         return world.Random.Next(5) switch
         {
-            0 when members.Length < MostMembers => WithNewcomer(now),
+            0 when members.Length < MaxMembers => WithNewcomer(now),
             1 or 2 when members.FirstOrDefault(member => !member.Votes) is { } learner => now.Promote(learner.Id),
             3 when world.Chance(0.5) => any.Votes && now.Voters() > 1 ? now.Demote(any.Id) : null,
             3 when now.Voters() > (any.Votes ? 1 : 0) => now.Remove(any.Id),
@@ -102,7 +102,7 @@ internal sealed class Operator(World world)
 
     private void Change(MemberProcess process, Membership next) => process.Input(() =>
     {
-        if (!process.Leads || !world.CanDecide(next))
+        if (!process.Leads || !world.HasIntactQuorum(next))
             return;
         var result = process.Core.ChangeMembership(next);
         world.Trace?.Add($"{process.Member.Id} is to change the membership to {Show(next)}: {result}");
@@ -117,7 +117,7 @@ internal sealed class Operator(World world)
         process.Input(() => process.Core.TransferLeadership(to));
     }
 
-    private void RetireARemovedOne()
+    private void RetireRemovedMembers()
     {
         if (world.Checker.Ledger.Membership is not { } membership || !world.Chance(0.3))
             return;

@@ -1,20 +1,20 @@
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>
-/// What kind of bad world a seed stands for. Each seed leaves out some kinds of faults altogether: a world in which everything
-/// fails all the time never gets far enough to break in an interesting way.
+/// The fault profile of a seed. Each seed omits some kinds of faults entirely, because a group in which everything
+/// fails all the time never makes enough progress to expose interesting bugs.
 /// </summary>
 internal sealed record Profile
 {
-    /// <summary>Share of messages that vanish, come twice, or come very late.</summary>
+    /// <summary>The shares of messages that are lost, duplicated or long delayed.</summary>
     public double Loss { get; private init; }
     public double Duplication { get; private init; }
     public double Lateness { get; private init; }
 
-    /// <summary>Units of time that a message usually takes at most.</summary>
+    /// <summary>The usual maximum latency of a message, in time units.</summary>
     public int Latency { get; private init; }
 
-    /// <summary>Units of time that a flush usually takes at most.</summary>
+    /// <summary>The usual maximum duration of a flush, in time units.</summary>
     public int FlushTime { get; private init; }
 
     /// <summary>Share of flushes that hang for up to several election timeouts.</summary>
@@ -26,7 +26,7 @@ internal sealed record Profile
     /// <summary>Chance of a crash between any two calls on a core, and at any message.</summary>
     public double CrashPoints { get; private init; }
 
-    /// <summary>Chance that a member takes more input before it asks its core what to do.</summary>
+    /// <summary>Chance that a member batches more input before it takes its core's output.</summary>
     public double Batching { get; private init; }
 
     /// <summary>Chance that committed entries wait before they are applied.</summary>
@@ -44,13 +44,12 @@ internal sealed record Profile
     public int MembershipChanges { get; private init; }
     public int Transfers { get; private init; }
 
-    /// <summary>Entries of one append at most.</summary>
     public int MaxAppendEntries { get; private init; }
 
     /// <summary>How long the faults last.</summary>
     public int SafetyTicks { get; private init; }
 
-    /// <summary>Mean time between two acts, in ticks.</summary>
+    /// <summary>Mean time between two faults, and between two operator actions, in ticks.</summary>
     public int FaultInterval { get; private init; }
     public int OperatorInterval { get; private init; }
 

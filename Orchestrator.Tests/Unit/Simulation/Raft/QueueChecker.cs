@@ -3,14 +3,14 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Rules about memory: what waits for one member, or is on its way to it, has a limit.</summary>
+/// <summary>Memory invariants: the queued and in-flight messages for each member are bounded.</summary>
 internal sealed class QueueChecker
 {
-    /// <summary>Messages to one member that a core may have kept for later, while its disk hangs.</summary>
-    private const int MostKept = 1024;
+    /// <summary>Messages to one member that a core may hold back while its disk hangs.</summary>
+    private const int MaxHeld = 1024;
 
     /// <summary>Messages to one member that one input may cause.</summary>
-    private const int MostCaused = 8;
+    private const int MaxPerInput = 8;
 
     private readonly ConditionalWeakTable<MemberProcess, Dictionary<MemberId, Window>> _windows = [];
 
@@ -18,18 +18,18 @@ internal sealed class QueueChecker
     {
         foreach (var receiver in ready.Messages.GroupBy(message => message.To))
         {
-            SafetyViolation.Unless(receiver.Count() <= MostKept + (MostCaused * process.InputsSinceWork), "queues are bounded",
+            SafetyViolation.Unless(receiver.Count() <= MaxHeld + (MaxPerInput * process.InputsSinceWork), "queues are bounded",
                 () => $"{process.Member.Id} has {receiver.Count()} messages for {receiver.Key}");
             foreach (var append in receiver.OfType<Message.Append>())
-                RequireRoom(process, append);
+                RequireWithinWindow(process, append);
         }
     }
 
     /// <summary>
-    /// Appends with entries to a member that says nothing: as many as the window holds, and one probe for each time that the leader
-    /// has reason to begin anew.
+    /// Limits non-empty appends to an unresponsive member: the in-flight window, plus one probe each time the leader
+    /// has a reason to restart replication.
     /// </summary>
-    private void RequireRoom(MemberProcess process, Message.Append append)
+    private void RequireWithinWindow(MemberProcess process, Message.Append append)
     {
         if (append.Entries.IsEmpty)
             return;
@@ -42,6 +42,6 @@ internal sealed class QueueChecker
         windows[append.To] = new Window(append.Term, heard, unanswered);
     }
 
-    /// <param name="Heard">messages from that member, and broken connections to it, when it was counted</param>
+    /// <param name="Heard">Messages and connection failures seen from the member at the time of counting.</param>
     private readonly record struct Window(ulong Term, long Heard, int Unanswered);
 }

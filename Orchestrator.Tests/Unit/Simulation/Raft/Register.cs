@@ -4,8 +4,8 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>
-/// The replicated state machine: a few keys, each with the whole history of what was put to it (as a hash), and for each client
-/// the newest operation that was done. An operation that is not newer is a repetition and does nothing.
+/// The replicated state machine: a few keys, each holding a hash of all values written to it, and each client's last
+/// applied sequence number. A command without a higher number is a duplicate and has no effect.
 /// </summary>
 internal sealed class Register : IMachine
 {
@@ -16,7 +16,7 @@ internal sealed class Register : IMachine
 
     public LogPosition Applied { get; private set; }
 
-    /// <summary>Of everything that ever had an effect, in order.</summary>
+    /// <summary>An order-dependent hash of all commands that took effect.</summary>
     public ulong Digest { get; private set; }
 
     public ulong Read(int key) => _values[key];
@@ -66,7 +66,7 @@ internal sealed class Register : IMachine
         Digest = Mix(Mix(Digest, (ulong)command.Key), (ulong)command.Value);
     }
 
-    /// <summary>One round of FNV-1a over words, with a shift so that high bits come down.</summary>
+    /// <summary>One round of FNV-1a over words, with a shift that mixes high bits into low bits.</summary>
     private static ulong Mix(ulong hash, ulong word)
     {
         var mixed = (hash ^ (word + 0x9E3779B97F4A7C15)) * 0x100000001B3;

@@ -1,30 +1,30 @@
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
 /// <summary>
-/// Seeds that failed because of a bug in the core, and what the bug was. A change of the simulation makes other worlds of them: the bugs
-/// themselves are kept as patches in <c>Testdata/mutations</c>, and <c>scripts/simulation/mutations.sh</c>
-/// shows that they are still found.
+/// Seeds that exposed bugs in the Raft core. A change to the simulation changes what a seed produces, so the bugs are
+/// also kept as patches in <c>Testdata/mutations</c>. <c>scripts/simulation/mutations.sh</c> checks that the
+/// simulation still detects them.
 /// </summary>
 public sealed class RegressionSeedTests
 {
-    // A leader appended its own demotion and crashed before anybody had it: nobody else could win, and it would not stand
-    // (last-to-know-cannot-stand).
+    // A leader appended its own demotion and crashed before replicating it. No other member could win an election,
+    // and the old leader would not campaign (last-to-know-cannot-stand).
     [TestCase(7, 3)]
-    // What a member had lost on the way was compacted; heartbeats that join nowhere were accepted for ever
-    // (compacted-while-replicating).
+    // Entries lost in transit to a member were compacted, and heartbeats that did not match its log were accepted
+    // forever (compacted-while-replicating).
     [TestCase(9, 5)]
-    // The same after a restart, when all that the member knows to be committed is an older membership without it.
+    // The same after a restart, when the member knows only an older committed membership that does not include it.
     [TestCase(604, 5)]
-    public void A_seed_that_found_a_bug_finds_none_now(int seed, int size) => RequireNoFailure(seed, size);
+    public void A_seed_that_once_found_a_Raft_bug_passes(int seed, int size) => RequireNoFailure(seed, size);
 
-    // A disk was destroyed while a leader had a demotion in its memory, which no flush and no message had shown yet: of the new
-    // voters no quorum was left.
+    // A disk was destroyed while a leader held a demotion only in memory, neither flushed nor sent. The new voter set
+    // had no quorum left.
     [TestCase(10688, 5)]
-    // A member that had been stopped heard a leader of a term before the one in which the entry that it cut was committed.
+    // A paused member followed a stale leader and truncated an entry that was committed in a later term.
     [TestCase(15775, 5)]
-    // The only voter committed, and got a second voter in its memory before that showed.
+    // The only voter committed an entry and added a second voter in memory before the commit was observed.
     [TestCase(92328, 5)]
-    public void A_seed_that_the_simulation_was_wrong_about_fails_no_more(int seed, int size) => RequireNoFailure(seed, size);
+    public void A_seed_that_once_gave_a_false_alarm_passes(int seed, int size) => RequireNoFailure(seed, size);
 
     private static void RequireNoFailure(int seed, int size)
     {

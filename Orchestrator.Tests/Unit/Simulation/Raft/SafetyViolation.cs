@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>A rule was broken; the message says which, by whom, and how it shows.</summary>
+/// <summary>An invariant was violated. The message names the invariant and gives the evidence.</summary>
 internal sealed class SafetyViolation(string message) : Exception(message)
 {
     /// <param name="because">evaluated only when the rule does not hold</param>

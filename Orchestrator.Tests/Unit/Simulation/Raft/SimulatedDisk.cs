@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>What of a member outlives a crash. A flush reaches it in steps, and a crash stops between any two of them.</summary>
+/// <summary>A member's durable state. A flush is written in steps, and a crash may occur between any two.</summary>
 internal sealed class SimulatedDisk
 {
     private const int KeptSnapshots = 2;
@@ -18,20 +18,20 @@ internal sealed class SimulatedDisk
 
     public HardState HardState { get; private set; }
 
-    /// <summary>The newest; one that stands for nothing when there is none.</summary>
+    /// <summary>The newest snapshot; an empty one at index 0 if none was taken.</summary>
     public StoredSnapshot Snapshot => _snapshots[^1];
 
-    /// <summary>A record does not fit its checksum: a member does not start with that.</summary>
+    /// <summary>A record fails its checksum, so the member refuses to start.</summary>
     public bool IsDamaged { get; set; }
 
-    /// <summary>How many snapshots came from leaders.</summary>
+    /// <summary>The number of snapshots installed from leaders.</summary>
     public int Installed { get; private set; }
 
     public LogPosition Last => _log.Count > 0 ? _log[^1].Position : Snapshot.Position;
 
     public ReadOnlySpan<LogEntry> Log => CollectionsMarshal.AsSpan(_log);
 
-    /// <summary>Null: not kept (any more), or not there yet.</summary>
+    /// <summary>Null if the entry is compacted or not written yet.</summary>
     public LogEntry? Entry(ulong index)
     {
         if (_log.Count == 0 || index < _log[0].Index || index > _log[^1].Index)
@@ -39,7 +39,7 @@ internal sealed class SimulatedDisk
         return _log[(int)(index - _log[0].Index)];
     }
 
-    /// <summary>Whether the log reaches through this place, or a snapshot stands for it.</summary>
+    /// <summary>Whether the log contains this position, or the snapshot covers it.</summary>
     public bool Holds(LogPosition position) =>
         position.Index <= Snapshot.Position.Index || Entry(position.Index)?.Term == position.Term;
 
@@ -48,8 +48,8 @@ internal sealed class SimulatedDisk
 
     public void Write(Flush flush) => Write(flush, int.MaxValue);
 
-    /// <summary>As far as a crash lets it.</summary>
-    /// <param name="steps">done of it: a piece of a snapshot, the hard state, the cut and each entry are one each</param>
+    /// <summary>Writes the part of a flush that precedes a crash.</summary>
+    /// <param name="steps">A snapshot chunk, the hard state, the truncation and each entry are one step each.</param>
     public void Write(Flush flush, int steps)
     {
         using var step = Steps(flush).GetEnumerator();
@@ -91,7 +91,7 @@ internal sealed class SimulatedDisk
     {
         if (flush.Chunk is { } chunk)
         {
-            Keep(chunk);
+            StoreChunk(chunk);
             yield return true;
             if (flush.Installs)
             {
@@ -108,7 +108,7 @@ internal sealed class SimulatedDisk
         }
         if (flush.Entries.IsDefaultOrEmpty)
             yield break;
-        Cut(flush.Entries[0].Index);
+        Truncate(flush.Entries[0].Index);
         yield return true;
         foreach (var entry in flush.Entries)
         {
@@ -117,7 +117,7 @@ internal sealed class SimulatedDisk
         }
     }
 
-    private void Cut(ulong first)
+    private void Truncate(ulong first)
     {
         SafetyViolation.Unless(first > Snapshot.Position.Index && first <= Last.Index + 1, "a flush fits the log",
             () => $"entries from {first} behind {Last}, snapshot {Snapshot.Position}");
@@ -125,7 +125,7 @@ internal sealed class SimulatedDisk
             _log.RemoveRange((int)(first - _log[0].Index), (int)(_log[^1].Index - first + 1));
     }
 
-    private void Keep(Message.SnapshotChunk chunk)
+    private void StoreChunk(Message.SnapshotChunk chunk)
     {
         if (chunk.Offset == 0)
         {
@@ -150,7 +150,7 @@ internal sealed class SimulatedDisk
         (_receiving, _receivingTotal) = (default, 0);
     }
 
-    /// <summary>After a crash between putting a snapshot in place and emptying the log.</summary>
+    /// <summary>Recovers from a crash between installing a snapshot and clearing the log.</summary>
     private void DropLogThatDoesNotFitTheSnapshot()
     {
         if (_log.Count == 0)
@@ -162,6 +162,6 @@ internal sealed class SimulatedDisk
     }
 }
 
-/// <param name="Membership">as of the position</param>
-/// <param name="State">as <see cref="IMachine.Save"/> made it; empty before anything was applied</param>
+/// <param name="Membership">The membership as of the position.</param>
+/// <param name="State">The output of <see cref="IMachine.Save"/>; empty before anything was applied.</param>
 internal sealed record StoredSnapshot(LogPosition Position, Membership Membership, byte[] State);

@@ -2,13 +2,13 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>One member for as long as it exists: its disk, and one process after the other that works on it.</summary>
+/// <summary>A Raft member across restarts: its disk and its current process.</summary>
 internal sealed class SimulatedMember
 {
     private readonly World _world;
     private readonly double _pace;
 
-    /// <param name="first">whom it knows before it has heard anything: the first members, or nobody</param>
+    /// <param name="first">The initial membership: the founding members, or empty for a joiner.</param>
     public SimulatedMember(World world, MemberId id, Membership first)
     {
         _world = world;
@@ -21,13 +21,13 @@ internal sealed class SimulatedMember
 
     public SimulatedDisk Disk { get; }
 
-    /// <summary>Null while it is down.</summary>
+    /// <summary>Null while the member is down.</summary>
     public MemberProcess? Process { get; private set; }
 
-    /// <summary>How many lives it had.</summary>
+    /// <summary>How often the member has started.</summary>
     public int Starts { get; private set; }
 
-    /// <summary>It will not be started again: removed for good, or its disk is damaged.</summary>
+    /// <summary>The member never starts again: it is retired, or its disk is damaged.</summary>
     public bool IsGone { get; private set; }
 
     public void Start()
@@ -46,7 +46,7 @@ internal sealed class SimulatedMember
         KeepTicking(Process);
     }
 
-    /// <summary>The process is killed, and what the disk was doing stops half-way.</summary>
+    /// <summary>Kills the process. A flush in progress may be written partly.</summary>
     public void Crash()
     {
         if (Process is not { } process)
@@ -56,7 +56,7 @@ internal sealed class SimulatedMember
         Process = null;
     }
 
-    /// <summary>Stopped for ever.</summary>
+    /// <summary>Stops the member permanently.</summary>
     public void Retire()
     {
         Crash();

@@ -2,15 +2,14 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Carries messages, badly: each direction between two members can be cut by itself.</summary>
+/// <summary>An unreliable network. Each direction between two members can be cut separately.</summary>
 internal sealed class SimulatedNetwork(World world)
 {
-    /// <summary>Ticks that a message can be late.</summary>
-    private const int Latest = 40;
+    private const int MaxDelayTicks = 40;
 
     private readonly HashSet<(MemberId From, MemberId To)> _cut = [];
 
-    /// <summary>No more faults: what is sent from now on arrives soon and in order.</summary>
+    /// <summary>No more faults: messages sent from now on arrive promptly and in order.</summary>
     public bool IsPerfect { get; private set; }
 
     public void Send(Message message)
@@ -28,7 +27,7 @@ internal sealed class SimulatedNetwork(World world)
             world.Time.After(Delay(), () => Deliver(message));
     }
 
-    /// <summary>From now on nothing comes through in this direction, not even what is on its way.</summary>
+    /// <summary>Drops all messages in this direction, including those in flight.</summary>
     public void Cut(MemberId from, MemberId to) => _cut.Add((from, to));
 
     public bool IsCut(MemberId from, MemberId to) => _cut.Contains((from, to));
@@ -48,7 +47,7 @@ internal sealed class SimulatedNetwork(World world)
     }
 
     private long Delay() => world.Chance(world.Profile.Lateness)
-        ? world.Random.Next(Latest * (int)Timeline.Tick)
+        ? world.Random.Next(MaxDelayTicks * (int)Timeline.Tick)
         : world.Random.Next(20, world.Profile.Latency + 20);
 
     private static string Show(Message message) => message switch

@@ -8,17 +8,17 @@ internal sealed class SnapshotKeeper(World world, MemberProcess process)
     private bool _isWriting;
     private bool _isWanted;
 
-    /// <summary>Reading fails, until the next one has been written.</summary>
+    /// <summary>Reads fail until the next snapshot is written.</summary>
     public bool IsUnreadable { get; set; }
 
-    /// <summary>Begins one, of what is applied now. A crash before it is complete leaves nothing of it.</summary>
+    /// <summary>Starts a snapshot of the applied state. A crash before it completes discards it.</summary>
     public void Take()
     {
         if (process.Applies.Machine.Applied.Index > process.Member.Disk.Snapshot.Position.Index)
             Begin();
     }
 
-    /// <summary>The newest cannot be read: another, maybe of the same place, as soon as none is being written.</summary>
+    /// <summary>Replaces an unreadable snapshot, possibly at the same index, once no other is being written.</summary>
     public void Replace()
     {
         _isWanted = true;
@@ -51,7 +51,7 @@ internal sealed class SnapshotKeeper(World world, MemberProcess process)
     {
         IsUnreadable = false;
         process.Member.Disk.Add(snapshot);
-        // Some are kept behind, for members that are only a little late.
+        // Keep some entries before the snapshot for members that lag only slightly.
         var kept = (ulong)world.Random.Next(6);
         var keepFrom = snapshot.Position.Index + 1 > kept ? snapshot.Position.Index + 1 - kept : 1;
         process.Member.Disk.Compact(keepFrom);

@@ -7,9 +7,9 @@ internal sealed class Terms
 {
     private readonly Dictionary<ulong, ulong> _firstIndex = [];
 
-    /// <summary>An entry was seen for the first time.</summary>
+    /// <summary>Called when an entry is seen for the first time.</summary>
     public void Appended(LogPosition position) => _firstIndex.TryAdd(position.Term, position.Index);
 
-    /// <summary>Of the entry with which the term's leader began; beyond every index when none was seen.</summary>
+    /// <summary>The index of the term's first entry; the maximum value if none was seen.</summary>
     public ulong FirstIndex(ulong term) => _firstIndex.GetValueOrDefault(term, ulong.MaxValue);
 }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>Virtual time, and what is to happen in it. Two things of the same moment happen in the order of planning.</summary>
+/// <summary>Virtual time and its event queue. Simultaneous events run in the order they were scheduled.</summary>
 internal sealed class Timeline
 {
     /// <summary>Units of virtual time in one tick of a clock that is neither fast nor slow.</summary>
@@ -13,9 +13,9 @@ internal sealed class Timeline
 
     public void After(long delay, Action action) => _planned.Enqueue(action, new Moment(Now + delay, _plannedSoFar++));
 
-    /// <summary>Makes the next thing happen.</summary>
-    /// <param name="until">nothing later than this</param>
-    /// <returns>false when nothing is left until then; it is then that time</returns>
+    /// <summary>Runs the next event.</summary>
+    /// <param name="until">Later events are not run.</param>
+    /// <returns>False if no event is due by then. The clock then advances to that time.</returns>
     public bool Step(long until)
     {
         if (!_planned.TryPeek(out _, out var moment) || moment.Time > until)

@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>All that happened. Kept only when a seed that failed is run again to be looked at.</summary>
-/// <param name="unit">of simulated time, in which it is told</param>
+/// <summary>The event log. It is recorded only when a failed seed is run again.</summary>
+/// <param name="unit">The unit of simulated time in which timestamps are printed.</param>
 internal sealed class Trace(Timeline time, long unit = Timeline.Tick)
 {
     private readonly List<string> _lines = [];

@@ -2,7 +2,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Tests.Unit.Simulation.Raft;
 
-/// <summary>A group of members, all that surrounds them, and one source of chance: the same seed gives the same world.</summary>
+/// <summary>A Raft group, its environment and one source of randomness. The same seed gives the same run.</summary>
 internal sealed class World
 {
     public const int ElectionTicks = 10;
@@ -15,8 +15,8 @@ internal sealed class World
     private readonly List<SimulatedMember> _members = [];
     private readonly Dictionary<MemberId, SimulatedMember> _byId = [];
 
-    /// <param name="users">made for the world; null for clients of a <see cref="Register"/></param>
-    /// <param name="time">of an earlier group that this one replaces; null to start at zero</param>
+    /// <param name="users">Creates the application; null for clients of a <see cref="Register"/>.</param>
+    /// <param name="time">The timeline of an earlier group that this one replaces; null to start at zero.</param>
     public World(int seed, int size, bool isTraced, Func<World, IApplication>? users = null, Timeline? time = null)
     {
         Time = time ?? new Timeline();
@@ -44,7 +44,7 @@ internal sealed class World
 
     public Profile Profile { get; }
 
-    /// <summary>Null when nobody will read it.</summary>
+    /// <summary>Null unless tracing is enabled.</summary>
     public Trace? Trace { get; }
 
     public SimulatedNetwork Network { get; }
@@ -57,7 +57,7 @@ internal sealed class World
 
     public Operator Operator { get; }
 
-    /// <summary>All that ever were, in the order of their coming.</summary>
+    /// <summary>All members that ever existed, in order of creation.</summary>
     public IReadOnlyList<SimulatedMember> Members => _members;
 
     /// <summary>The faults are over.</summary>
@@ -70,7 +70,7 @@ internal sealed class World
         Operator.Begin();
     }
 
-    /// <summary>The network works, every process runs that can, and nothing fails any more.</summary>
+    /// <summary>Ends all faults: repairs the network and starts every process that can run.</summary>
     public void Heal()
     {
         Trace?.Add($"the world is healed");
@@ -91,7 +91,7 @@ internal sealed class World
 
     public SimulatedMember AnyMember() => _members[Random.Next(_members.Count)];
 
-    /// <summary>A host that waits to be taken in.</summary>
+    /// <summary>Adds a member that waits to join the group.</summary>
     public MemberId AddJoiner()
     {
         var id = new MemberId((ulong)_members.Count + 1);
@@ -116,26 +116,26 @@ internal sealed class World
         MaxPendingReads = 2,
     });
 
-    /// <summary>The one that leads in the highest term, of those that think they lead.</summary>
+    /// <summary>The member with the highest term among those that believe they lead.</summary>
     public SimulatedMember? Leader() =>
         _members.Where(member => member.Process is { Leads: true }).MaxBy(member => member.Process!.Core.Term);
 
-    /// <summary>One of those that think they lead; null when none does.</summary>
+    /// <summary>A random member that believes it leads; null if there is none.</summary>
     public SimulatedMember? AnyLeader()
     {
         var leaders = _members.Where(member => member.Process is { Leads: true }).ToArray();
         return leaders.Length == 0 ? null : leaders[Random.Next(leaders.Length)];
     }
 
-    /// <summary>Whether every membership that may count still has a quorum without this member's data.</summary>
-    /// <remarks>Also one that a leader has only in its memory: whatever becomes of it, no other log is better than its own.</remarks>
+    /// <summary>Whether every possible membership keeps a quorum without this member's data.</summary>
+    /// <remarks>Includes one that a leader holds only in memory, because no other log is more up to date.</remarks>
     public bool CanLose(MemberId lost) => !Find(lost)!.Disk.IsDamaged
         && Checker.Memberships.Possible(Checker.Ledger)
             .Concat(_members.Select(member => member.Process?.Core.Membership).OfType<Membership>())
             .All(membership => HasQuorum(membership, lost));
 
-    /// <summary>Whether those that are not lost can decide for such a group.</summary>
-    public bool CanDecide(Membership membership) => HasQuorum(membership, MemberId.None);
+    /// <summary>Whether the voters with intact disks form a quorum of this membership.</summary>
+    public bool HasIntactQuorum(Membership membership) => HasQuorum(membership, MemberId.None);
 
     private bool HasQuorum(Membership membership, MemberId lost)
     {

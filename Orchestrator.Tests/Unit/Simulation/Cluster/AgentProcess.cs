@@ -5,31 +5,31 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
-/// <summary>An agent from its start to its end: what it knows of its tasks, and whom it tells.</summary>
-internal sealed class AgentLife
+/// <summary>One run of a simulated agent process: its tasks and its status reporting.</summary>
+internal sealed class AgentProcess
 {
-    private static readonly TimeSpan Gathering = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan BetweenSweeps = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan SaveDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(30);
 
     private readonly SimulatedCluster _cluster;
     private readonly SortedDictionary<string, TaskWork> _tasks = new(StringComparer.Ordinal);
     private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed;
     private readonly StatusOutbox _outbox;
     private readonly AgentSessions _sessions;
-    private bool _savesSoon;
-    private bool _knowsAll;
+    private bool _isSavePending;
+    private bool _hasCompleteSet;
 
-    public AgentLife(SimulatedCluster cluster, Host host)
+    public AgentProcess(SimulatedCluster cluster, Host host)
     {
         (_cluster, Host) = (cluster, host);
         _outbox = new StatusOutbox(host.Clock);
         _sessions = new AgentSessions(cluster, this, _outbox);
-        _outbox.Ready = _sessions.SpeakSoon;
+        _outbox.Ready = _sessions.ScheduleStatusReport;
         _unclaimed = host.Runtime.List().GroupBy(container => container.TaskId)
             .ToDictionary(task => task.Key, task => task.ToImmutableArray());
         foreach (var task in host.Disk.Tasks)
             Add(task.AfterRestart(), isFresh: true);
-        After(BetweenSweeps, Sweep);
+        After(SweepInterval, Sweep);
     }
 
     public Host Host { get; }
@@ -76,14 +76,14 @@ internal sealed class AgentLife
             Drop(gone);
         if (!set.Complete)
             return;
-        _knowsAll = true;
+        _hasCompleteSet = true;
         After(TimeSpan.Zero, CleanUp);
     }
 
-    /// <summary>Something may have happened to the task's container.</summary>
+    /// <summary>Signals that the task's container may have changed.</summary>
     public void Hint(TaskId task) => _tasks.GetValueOrDefault(task.Value)?.Hint();
 
-    /// <summary>The node found out itself how the task is.</summary>
+    /// <summary>Queues a locally observed task status for reporting.</summary>
     public void Tell(TaskId task, TaskStatus status)
     {
         _outbox.Put(task, status);
@@ -96,15 +96,15 @@ internal sealed class AgentLife
         SaveSoon();
     }
 
-    /// <summary>A crash before that loses what is new.</summary>
+    /// <summary>Schedules a save. A crash before the save loses the changes.</summary>
     public void SaveSoon()
     {
-        if (_savesSoon)
+        if (_isSavePending)
             return;
-        _savesSoon = true;
-        After(Gathering, () =>
+        _isSavePending = true;
+        After(SaveDelay, () =>
         {
-            _savesSoon = false;
+            _isSavePending = false;
             Save();
         });
     }
@@ -145,7 +145,7 @@ internal sealed class AgentLife
     private void Sweep()
     {
         CleanUp();
-        After(BetweenSweeps, Sweep);
+        After(SweepInterval, Sweep);
     }
 
     private void CleanUp()
@@ -154,7 +154,7 @@ internal sealed class AgentLife
         foreach (var task in _tasks.Values)
             if (task.View.Seen.DiffersFrom(listed.GetValueOrDefault(task.View.Task.TaskId)))
                 task.Hint();
-        foreach (var container in listed.Values.Where(container => _knowsAll && !_tasks.ContainsKey(container.TaskId.Value)))
+        foreach (var container in listed.Values.Where(container => _hasCompleteSet && !_tasks.ContainsKey(container.TaskId.Value)))
         {
             _unclaimed[container.TaskId] = [container];
             Add(TaskRecord.Leftover(container.TaskId, container.ContainerId), isFresh: false);
