@@ -72,6 +72,7 @@ internal static class ExecCommand
                 run.Api, await ContainerFlag.AddressAsync(run, run.Arguments[0], ct), request, ct);
         if (run.Text(ContainerFlag.Name) is { Length: > 0 })
             throw CliException.Usage($"{New} starts only the main container, so it excludes {ContainerFlag.Name}");
+        run.Error.WriteLine($"Starting a new task of {run.Arguments[0]}, without its entrypoint");
         return await TaskAccessClient.ExecInNewTaskAsync(
             run.Api, run.Arguments[0], request,
             warning => run.Error.WriteLine($"Warning: {TaskAccessCommands.Printable(warning)}"), ct);
