@@ -9,7 +9,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
 {
     /// <summary>For a volume that does not take the local files.</summary>
     public const string Remedies = "If the image has these files, remove the mount. If tasks only read them, add :ro. "
-        + "If the volume holds data, delete the local files, or mount the volume by its name with \"external: true\". "
+        + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
         + "To start again with the local files, remove the service and the volume.";
 
     private const string KnownPaths = "Project paths:";
