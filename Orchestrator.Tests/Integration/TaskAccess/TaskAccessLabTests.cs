@@ -81,9 +81,9 @@ internal sealed class TaskAccessLabTests(string runtime)
     public Task A_copy_keeps_the_owner_of_a_file_that_it_replaces() => ScriptAsync(
         """
         mkdir conf; echo new >conf/old; echo new >conf/added
-        sn exec $T sh -c "mkdir $R/owned; echo old >$R/owned/old; echo old >$R/owned/single; ln -s $R/owned $R/via"
-        sn cp conf/. $T:$R/owned; sn cp conf/old $T:$R/via/single
-        sn exec $T sh -c "cd $R/owned; cat old single; stat -c %u:%g . old single"
+        sn exec $T sh -c "mkdir $R/kept; echo old >$R/kept/old; echo old >$R/kept/single; ln -s $R/kept $R/via"
+        sn cp conf/. $T:$R/kept; sn cp conf/old $T:$R/via/single
+        sn exec $T sh -c "cd $R/kept; cat old single; stat -c %u:%g . old single"
         """,
         "new new 65534:65534 65534:65534 65534:65534");
 
