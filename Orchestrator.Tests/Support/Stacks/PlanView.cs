@@ -1,10 +1,8 @@
-using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Contracts;
 using Orchestrator.Manager.Api.Services.Specs;
-using Orchestrator.Tests.Support.Stacks;
 
 namespace Orchestrator.Tests.Support.Stacks;
 

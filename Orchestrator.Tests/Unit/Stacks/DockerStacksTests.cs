@@ -1,9 +1,5 @@
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Contracts;
-using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Tests.Support.Stacks;
 
 namespace Orchestrator.Tests.Unit.Stacks;

@@ -1,6 +1,5 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
-using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 

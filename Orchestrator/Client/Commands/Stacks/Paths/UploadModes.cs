@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Orchestrator.Client.Commands.Secrets;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Core.Names;

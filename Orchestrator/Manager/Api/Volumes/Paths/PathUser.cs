@@ -57,7 +57,7 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
         }
     }
 
-    /// <param name="absolute">see <see cref="PathBindRequestDto.AbsolutePaths"/></param>
+    /// <param name="absolute">for each source, the host names of the nodes where it has content</param>
     public PathUser WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
     {
         var own = PathHomes.HostPathsOf(spec).Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes)
