@@ -25,7 +25,7 @@ internal sealed class ComposeOracleTests
         new("> (Env|Labels|Build)", "the value is used as written", "the version 3.10 does not become 3.1"),
         new("> (Secrets|Configs)|^(secrets|configs|SecretData)", "replaces an earlier one with the same source", "as in docker stack deploy"),
         new("> Ports", "replaces an earlier one with the same published port", "no engine can publish both"),
-        new("> (Env|Build).*TAG|> Env > .[FG]=", "is not taken from the variables of the included", "Compose does so only in some syntaxes"),
+        new("> (Env|Build).*TAG|> Env > .(F|G|MODE|QUOTED)=", "is not taken from the variables of the included", "Compose does so only in some syntaxes"),
         new("> Build:", "the context is the folder of the extended file", "released versions build that folder"),
         new("^services > shop_worker:|^(networks|secrets|configs|SecretData|we refuse)", "the profiles of COMPOSE_PROFILES are enabled too", "released versions deploy both"),
         new("^Compose refuses: .*mutually exclusive `network_mode`", "network_mode", "docker stack deploy accepts it"),

@@ -41,11 +41,11 @@ internal static class FileMerge
             ["services.*.secrets"] = Files("/run/secrets"),
             ["services.*.configs"] = Files("/"),
             ["services.*.extra_hosts"] = Hosts,
-            ["services.*.dns"] = Appended,
+            ["services.*.dns"] = Appended(item => (item as YamlText)?.Text),
             ["services.*.dns_opt"] = Lists,
-            ["services.*.dns_search"] = Appended,
-            ["services.*.env_file"] = Keyed(PathKey),
-            ["services.*.label_file"] = Keyed(PathKey),
+            ["services.*.dns_search"] = Appended(item => (item as YamlText)?.Text),
+            ["services.*.env_file"] = Appended(PathKey),
+            ["services.*.label_file"] = Appended(PathKey),
             ["services.*.tmpfs"] = Lists,
         }.ToFrozenDictionary();
 
@@ -117,12 +117,13 @@ internal static class FileMerge
         Joined(below, above, item => item is YamlText text ? text.Text : null);
 
     /// <summary>For lists whose order counts: a repeated item keeps its first position.</summary>
-    private static YamlList Appended(YamlValue below, YamlValue above, string path) => new(
-        [
-            .. ShortForms.List(below).Items.Concat(ShortForms.List(above).Items)
-                .DistinctBy(item => (item as YamlText)?.Text ?? (object)item),
-        ],
-        above.Place);
+    private static Func<YamlValue, YamlValue, string, YamlValue> Appended(Func<YamlValue, string?> keyOf) =>
+        (below, above, _) => new YamlList(
+            [
+                .. ShortForms.List(below).Items.Concat(ShortForms.List(above).Items)
+                    .DistinctBy(item => keyOf(item) ?? (object)item),
+            ],
+            above.Place);
 
     private static YamlList Ports(YamlValue below, YamlValue above, string path) => WarnIfShorter(
         Joined(below, above, PortKey), Joined(below, above, port => $"{PortKey(port)} {PortOf(port).Target}"), below,
