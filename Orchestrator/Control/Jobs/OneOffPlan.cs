@@ -100,10 +100,8 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     private static string TargetsOf(IEnumerable<Mount> mounts) =>
         string.Join(", ", mounts.Select(mount => mount.Target).Distinct());
 
-    private static IEnumerable<Mount> DataOf(ServiceSpec spec) => WritableMounts.Of(spec.Template).Where(HoldsData);
-
-    private static bool HoldsData(Mount mount) =>
-        MountSources.MayHoldData(mount.Source) && !MountSources.IsSystemPath(mount.Source);
+    private static IEnumerable<Mount> DataOf(ServiceSpec spec) =>
+        WritableMounts.Of(spec.Template).Where(mount => MountSources.IsData(mount.Source));
 
     private static bool IsUp(ServiceTask task, DateTimeOffset now) =>
         task.Restart is not { Failures: > 0 } || now - task.RunningSince >= Stable;

@@ -29,6 +29,9 @@ internal static class MountSources
     public static bool MayHoldData(string source) =>
         !source.EndsWith(".sock", StringComparison.Ordinal) && source is not ("/etc/localtime" or "/etc/timezone");
 
+    /// <summary>A volume's name, or a normalized path that may hold a service's own data.</summary>
+    public static bool IsData(string source) => MayHoldData(source) && !IsSystemPath(source);
+
     /// <summary>A normalized path through which a task reaches its host, whichever that is.</summary>
     public static bool IsSystemPath(string source) =>
         SystemDirectories.Contains(source) || source.Split('/') is ["", "dev" or "proc" or "sys" or "run", ..];

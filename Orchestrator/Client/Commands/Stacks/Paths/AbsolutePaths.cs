@@ -18,7 +18,7 @@ internal static class AbsolutePaths
             from mount in step.Wanted.Mounts()
             where mount.Type == "bind" && !steps.ProjectPaths.ContainsKey(mount.Source!)
             let path = MountSources.Normalize(mount.Source!)
-            where MayHoldData(path)
+            where MountSources.IsData(path) && !path.Contains("{{", StringComparison.Ordinal)
             select new Use(path, step, mount)).ToList();
         uses.ForEach(KeepCreation);
         var written = uses.FindAll(use => use is { Step.Before: null, Mount.ReadOnly: false });
@@ -40,9 +40,6 @@ internal static class AbsolutePaths
         }
         return found;
     }
-
-    private static bool MayHoldData(string path) => MountSources.MayHoldData(path) && !MountSources.IsSystemPath(path)
-        && !path.Contains("{{", StringComparison.Ordinal);
 
     /// <summary>Dropping the option that the first deployment has added would replace the tasks.</summary>
     private static void KeepCreation(Use use)

@@ -55,7 +55,7 @@ internal static class UnboundPaths
         if (!spec.Template.HasMounts() || PathHomes.Of(state, spec) is not null)
             return null;
         var user = new PathUser(spec, PathHomes.HostPathsOf(spec).Where(path =>
-            path.IsWritable && MountSources.MayHoldData(path.Source) && !MountSources.IsSystemPath(path.Source)));
+            path.IsWritable && MountSources.IsData(path.Source)));
         if (user.Paths.IsEmpty || user.IsOptedOut || user.NeedsSeveralNodes
             || (!user.Volumes.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
             return null;
