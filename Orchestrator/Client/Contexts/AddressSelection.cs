@@ -63,12 +63,11 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
             if (address.Ssh is { } ssh)
             {
                 // The options and the host, without the remote command.
-                string[] login = [.. ssh.Arguments.Take(ssh.Arguments.TakeWhile(word => word != "--").Count() + 2)];
                 string[] socket = ssh.SocketPath is null ? [] : ["--host", $"unix://{ssh.SocketPath}"];
                 return address with
                 {
                     Transport = ApiConnection.Through(
-                        () => context.StartSsh([.. login, "docker", .. socket, "system", "dial-stdio"])),
+                        () => context.StartSsh([.. ssh.Login, "docker", .. socket, "system", "dial-stdio"])),
                 };
             }
             if (address.IsTcp && (Variable("DOCKER_TLS_VERIFY") is not null || ApiAddress.RequiresTls(text)))

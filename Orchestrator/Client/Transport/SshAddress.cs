@@ -25,7 +25,8 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
     public string Destination =>
         $"{(User is null ? "" : $"{User}@")}{Host}{(Port is null ? "" : $":{Port}")}{SocketPath}";
 
-    private string[] Login =>
+    /// <summary>The arguments of ssh that precede the remote command.</summary>
+    public string[] Login =>
     [
         "-T", "-o", "ClearAllForwardings=yes", "-o", "RemoteCommand=none", .. Option("-l", User), .. Option("-p", Port),
         "--", Host.Trim('[', ']'),
