@@ -50,7 +50,7 @@ internal sealed class Mishaps(SimulatedCluster cluster)
         foreach (var manager in cluster.World.Members)
             if (isWhole || cluster.Random.Next(2) == 0)
                 cluster.Cut(host, manager.Id);
-        cluster.After(UpTo(60), () => cluster.Mend(host));
+        cluster.After(UpTo(60), () => cluster.HealPartition(host));
     }
 
     private void LosePower(Host host)

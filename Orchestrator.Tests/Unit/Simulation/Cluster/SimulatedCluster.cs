@@ -164,7 +164,7 @@ internal sealed class SimulatedCluster : IApplication
 
     public void Cut(Host host, MemberId manager) => _cut.Add((host, manager));
 
-    public void Mend(Host host) => _cut.RemoveWhere(cut => cut.Host == host);
+    public void HealPartition(Host host) => _cut.RemoveWhere(cut => cut.Host == host);
 
     public HostClock ClockOf(MemberId manager)
     {
