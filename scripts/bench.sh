@@ -3,8 +3,8 @@
 #
 #   scripts/bench.sh                 everything but fleet and micro
 #   scripts/bench.sh NAME…           some of: start, lifecycle, network, overlay, access, images, activation, failover,
-#                                    footprint, move (these need root and dockerd), api, autoscale, daemon, gateway,
-#                                    metrics, page, raft, scheduler, stack, fleet, micro
+#                                    compose, footprint, move (these need root and dockerd), api, autoscale, daemon,
+#                                    gateway, metrics, page, raft, scheduler, stack, fleet, micro
 #   scripts/bench.sh --smoke [NAME…] every benchmark, or the named ones, once at a small size, as a check
 #
 # access: exec and cp through a follower to a third node, against the node's own engine. Needs 4 GB of free disk space.
@@ -14,6 +14,9 @@
 #
 # stack: deploys 300 services with managed builds of this version and of version 0.3. With SWARMNET_BENCH_BASELINE,
 # it compares the native binary with that one.
+#
+# compose: stack deploy --build and a reboot, beside Docker Compose. Compose and BuildKit come from conda-forge and need
+# micromamba.
 #
 # autoscale: in memory. The public traces are read from $SWARMNET_TEST_FILES/traces, see docs/reference/autoscaling.md.
 #
@@ -49,7 +52,7 @@ export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1
 # Prefixes of test names. Each prefix runs in its own process.
 declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=LifecycleBenchmark
   [network]="NetworkBenchmark StartBenchmark.With_a_network NetworkNewsBenchmark"
-  [access]=TaskAccessBenchmark [images]=ImagePushBenchmark [stack]=StackDeployBenchmark
+  [access]=TaskAccessBenchmark [images]=ImagePushBenchmark [stack]=StackDeployBenchmark [compose]=ComposeBenchmark
   [api]="ServiceCreateBenchmark AuthorizedCreateBenchmark"
   [autoscale]=AutoscaleBenchmark [activation]=ActivationBenchmark [overlay]=OverlayBenchmark [failover]=FailoverBenchmark
   [footprint]=FootprintBenchmark [move]=VolumeMoveBenchmark [creates]=RaftGroupCreates
@@ -57,7 +60,7 @@ declare -A fixtures=([start]=StartBenchmark.Create_to_running [lifecycle]=Lifecy
   [scheduler]="SchedulerBenchmark LargestSchedulerBenchmark PlacementBenchmark UsagePlacementBenchmark"
   [fleet]="FleetSteadyBenchmark FleetGrowthBenchmark")
 names=(start lifecycle network overlay access images activation api autoscale daemon gateway metrics page raft
-  scheduler stack failover footprint move)
+  scheduler stack compose failover footprint move)
 all=("${names[@]}" fleet micro)
 if [ "${1:-}" = --smoke ]; then
   shift
@@ -111,7 +114,7 @@ for name in "${names[@]}"; do
     overlay) scripts/testing/build-releases.sh >&2
       scripts/testing/need-packages.sh nftables iproute2 conntrack busybox-static iperf3 wireguard-go wireguard-tools ;;
     gateway) scripts/testing/need-packages.sh nginx-light caddy nghttp2-client ;;
-    start | lifecycle | network | access | images | activation | failover | footprint | move)
+    start | lifecycle | network | access | images | activation | compose | failover | footprint | move)
       scripts/testing/need-packages.sh iptables nftables iproute2 conntrack busybox-static dnsmasq-base
       command -v dockerd >/dev/null || scripts/testing/need-packages.sh docker.io
       [ "$name" != network ] || scripts/testing/need-packages.sh iperf3
@@ -120,18 +123,14 @@ for name in "${names[@]}"; do
       # The lab would fall back to the machine's engine, whose results are not comparable.
       [ -n "${DOCKERD:-}" ] || scripts/lab-cache engine >/dev/null ;;
   esac
-  # Managers and thousands of nodes share this machine: none is to be taken for lost because it has to wait for a processor.
   # OpenSSL's own choice of curves, since a host's may cost ten times as much for each session.
-  case $name in page | fleet) export SWARMNET_RAFT_ELECTION=5s OPENSSL_CONF=/dev/null ;; esac
-  [[ $name != raft || -z ${SWARMNET_BENCH_SMOKE:-} ]] || export SWARMNET_RAFT_ELECTION=5s
+  case $name in page | fleet) export OPENSSL_CONF=/dev/null ;; esac
   for fixture in ${fixtures[$name]}; do
     if [ "$fixture" = LargestSchedulerBenchmark ]; then
       DOTNET_GCHeapHardLimit=0xE0000000 measure "$fixture"
-    elif [ "$fixture" = NetworkNewsBenchmark ]; then # its setup saturates the leader's process
-      SWARMNET_RAFT_ELECTION=5s measure "$fixture"
     else
       measure "$fixture"
     fi
   done
-  unset SWARMNET_RAFT_ELECTION OPENSSL_CONF
+  unset OPENSSL_CONF
 done

@@ -20,6 +20,9 @@ internal sealed class Leadership : IDisposable
     /// <summary>Cancelled as soon as the leadership is lost.</summary>
     public CancellationToken Lost { get; }
 
+    /// <summary>For the log; final once <see cref="Lost"/> is cancelled.</summary>
+    public string EndReason { get; internal set; } = "it is stopping";
+
     /// <summary>Cancels the token immediately. The task completes when all its callbacks have run.</summary>
     internal Task EndAsync() => _lost.CancelAsync();
 

@@ -20,8 +20,18 @@ internal sealed class LeadershipKeeper
     /// <summary>Ends the leadership if the core is no longer the leader of that term.</summary>
     public void Check(RaftCore core)
     {
-        if (Current is { } held && (core.Role != RaftRole.Leader || core.Term != held.Term))
-            End();
+        if (Current is not { } held || (core.Role == RaftRole.Leader && core.Term == held.Term))
+            return;
+        held.EndReason = core.LastStepDown switch
+        {
+            StepDownCause.HigherTerm => "another manager has started an election",
+            StepDownCause.NoQuorum => "a quorum of managers has not responded",
+            StepDownCause.SlowDisk => "its disk has stalled, while those of the other managers have not",
+            StepDownCause.UnreadableSnapshot => "it cannot read its snapshot",
+            StepDownCause.NoLongerVoter => "it was demoted or removed",
+            StepDownCause.LostData => "its disk has lost data",
+        };
+        End();
     }
 
     public void End()

@@ -26,6 +26,7 @@ internal sealed class NodeLoop
     private readonly LogApplier _applier;
     private readonly LeaderSearch _search;
     private readonly StatusView _view;
+    private readonly Predicate<MemberId> _isHostUp;
     private (Membership? Now, Membership? Before) _followed;
     private LeaderInTerm _leader;
     private long _now;
@@ -41,6 +42,7 @@ internal sealed class NodeLoop
         _applier = new LogApplier(context, _leadership, _proposals, _changes);
         _search = new LeaderSearch(context);
         _view = new StatusView(context);
+        _isHostUp = context.Transport.IsHostUp;
     }
 
     /// <summary>Returns on cancellation, after the in-flight flush. Throws on a fatal error.</summary>
@@ -113,7 +115,7 @@ internal sealed class NodeLoop
     {
         _now += ticks;
         for (var i = 0; i < ticks; i++)
-            _core.Tick();
+            _core.Tick(_isHostUp);
         ElectIfOnlyVoter();
         _search.Look(_now);
         if (ticks == 0)
@@ -170,8 +172,9 @@ internal sealed class NodeLoop
 
     private void TakeProposals()
     {
-        // They cannot be applied before the next flush anyway, and waiting for it lets them share one append.
-        if (_isFlushing && _core.Role == RaftRole.Leader && _core.Membership.Voters() > 1)
+        // They cannot be applied before the next flush anyway, and waiting for it lets them share one append. During
+        // a stall they are replicated, which shows whether the followers' disks are faster.
+        if (_isFlushing && !_core.DiskIsStalled && _core.Role == RaftRole.Leader && _core.Membership.Voters() > 1)
             return;
         while (_proposals.HasRoom && _context.Inbox.TryTake(out Proposal? proposal))
         {

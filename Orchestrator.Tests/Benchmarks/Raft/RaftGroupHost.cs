@@ -26,9 +26,6 @@ internal sealed class RaftGroupHost : IAsyncDisposable
             DataDirectory = DataPaths.Create(_directory.Child("data")), Hostname = "bench", Runtime = RuntimeChoice.Process,
             Listen = new IPEndPoint(IPAddress.Loopback, 0), Advertise = "127.0.0.1",
         };
-        // The daemons inherit this setting, and the leader's quorum check must use it too.
-        if (DurationSyntax.TryParse(Environment.GetEnvironmentVariable("SWARMNET_RAFT_ELECTION") ?? "", out var election))
-            options = options with { RaftElection = election };
         _node = new LocalNode(new HostContext(options, TimeProvider.System, NullLoggerFactory.Instance));
     }
 

@@ -12,8 +12,15 @@ internal static class LabTools
         var config = Path.Combine(scratch, "buildkit-config");
         var plugins = Directory.CreateDirectory(Path.Combine(config, "cli-plugins")).FullName;
         var plugin = Path.Combine(plugins, "docker-buildx");
-        if (!File.Exists(plugin))
-            File.CreateSymbolicLink(plugin, await RequireAsync("buildx", "docker-buildx"));
+        var buildx = await RequireAsync("buildx", "docker-buildx");
+        // The package's binary reports version 0.0.0, which Compose refuses. Its folder has the real one.
+        var version = Path.GetDirectoryName(buildx)!.Split('-')[^1];
+        await File.WriteAllTextAsync(plugin, $$"""
+            #!/bin/sh
+            [ "$1" = docker-cli-plugin-metadata ] || exec '{{buildx}}' "$@"
+            echo '{"SchemaVersion":"0.1.0","Vendor":"Docker Inc.","Version":"v{{version}}"}'
+            """);
+        File.SetUnixFileMode(plugin, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
         return [$"DOCKER_CONFIG={config}", "DOCKER_BUILDKIT=1"];
     }
 

@@ -71,6 +71,61 @@ public sealed class SiteUpdateTests
     }
 
     [Test]
+    public void Healthy_tasks_serve_at_once_while_the_old_ones_stand_by_for_the_trial([Values(1, 2, 5)] int replicas)
+    {
+        Start(replicas, WithHealthCheck);
+        var old = Serving();
+        Update();
+        Assert.That(TrialOf(Newest), Is.EqualTo(TimeSpan.Zero));
+
+        _plane.Converge();
+
+        // The parallelism is 1, so at most two extra tasks run.
+        Assert.That(Serving().Except(old).Count(), Is.EqualTo(Math.Min(replicas, 2)));
+        Assert.That(Standbys(), Has.Length.EqualTo(Math.Min(replicas, 2)).And.SubsetOf(old));
+        Assert.That(old, Is.SubsetOf(Serving()));
+
+        _plane.Advance(Defaults.UpdateMonitor);
+        _plane.Converge();
+        Assert.That((Serving().Length, Serving().Intersect(old).Count(), Standbys().Length), Is.EqualTo((replicas, 0, 0)));
+    }
+
+    [Test]
+    public void Healthy_versions_that_crash_during_their_trial_stop_no_task(
+        [Values(1, 2, 5)] int replicas, [Values] FailureAction action, [Values] bool isSuperseded)
+    {
+        Start(replicas, spec => WithHealthCheck(spec) with { Update = new UpdatePolicy { FailureAction = action } });
+        var old = Serving();
+
+        for (var version = 0; version < 3; version++)
+        {
+            Update();
+            _plane.Converge();
+            _plane.Advance(TimeSpan.FromSeconds(1));
+            if (!isSuperseded)
+                _plane.Report(_plane.Running(_id).First(task => !old.Contains(task.Id)), TaskState.Failed, "exit 1");
+            _plane.Converge();
+            Assert.That(old, Is.SubsetOf(Serving()));
+            if (!isSuperseded && action != FailureAction.Continue)
+                Assert.That((Serving().Length, Standbys().Length), Is.EqualTo((replicas, 0)));
+        }
+    }
+
+    [Test]
+    public void A_slot_without_room_for_a_standby_delays_the_next_until_the_trial_ends()
+    {
+        Start(2, spec => WithHealthCheck(spec) with { Template = WithHealthCheck(spec).Template with { Placement = new() { MaxReplicasPerNode = 2 } } });
+        var old = Serving();
+        Update();
+
+        _plane.Converge();
+        _plane.Advance(Defaults.UpdateMonitor - TimeSpan.FromSeconds(1));
+        _plane.Converge();
+
+        Assert.That((Serving().Length, Serving().Intersect(old).Count()), Is.EqualTo((2, 1)));
+    }
+
+    [Test]
     public void A_corrected_port_reaches_the_task_on_trial()
     {
         Start(1);
@@ -197,6 +252,11 @@ public sealed class SiteUpdateTests
         Assert.That((Serving().Length, HoldsConnections), Is.EqualTo((0, false)));
     }
 
+    private static ServiceSpec WithHealthCheck(ServiceSpec spec) => spec with
+    {
+        Template = spec.Template with { Container = spec.Template.Container with { Health = new() { Test = ["CMD", "true"] } } },
+    };
+
     private static ServiceSpec WithLabel(ServiceSpec spec, string label, string value) =>
         spec with { Labels = spec.Labels.SetItem(label, value) };
 
@@ -250,6 +310,8 @@ public sealed class SiteUpdateTests
     }
 
     private TaskId[] Serving() => [.. Routes().Tasks.Values.Where(task => task.Serves).Select(task => task.Id)];
+
+    private TaskId[] Standbys() => [.. Routes().Tasks.Values.Where(task => task.IsStandby).Select(task => task.Id)];
 
     private AssignmentDelta Assignments(AssignmentView? view = null) =>
         AssignmentDiff.Between(view ?? AssignmentView.Nothing, _plane.State, Node, _ => false);

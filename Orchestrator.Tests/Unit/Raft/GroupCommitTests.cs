@@ -84,8 +84,8 @@ public sealed class GroupCommitTests
         var waiting = leader.ProposeAsync("in the inbox");
         await group.Followers(leader).First().ProposeAsync("forwarded").WaitAsync(Timeout / 2);
 
-        // One election timeout to step down, the proposal timeout, and two ticks.
-        for (var tick = 0; tick < 20 + 60 + 2; tick++)
+        // Four election timeouts to step down, the proposal timeout, and two ticks.
+        for (var tick = 0; tick < 80 + 60 + 2; tick++)
         {
             group.Pass(TimeSpan.FromMilliseconds(50));
             foreach (var member in group.Members)

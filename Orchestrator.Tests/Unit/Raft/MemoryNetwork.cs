@@ -84,6 +84,8 @@ internal sealed class MemoryNetwork : IAsyncDisposable
 
         public void Send(Message message) => network.Send(message);
 
+        public bool IsHostUp(MemberId member) => false;
+
         public PeerLink LinkTo(MemberId member) => new(network.IsUp(new Link(self, member)), "");
     }
 

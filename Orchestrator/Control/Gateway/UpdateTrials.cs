@@ -13,9 +13,11 @@ internal static class UpdateTrials
 
     /// <summary>Not in a rollback, which must also restore tasks that never listened.</summary>
     public static bool AppliesTo(Service service, ulong revision) =>
-        service is { UpdateStatus.State: UpdateState.Updating, Spec.HasAutomaticOrder: true }
-        && revision == service.TemplateRevision && service.Spec.Update?.Order is null
-        && GatewayOptions.Domains.IsSet(service.Spec);
+        service.UpdateStatus is { State: UpdateState.Updating } && revision == service.TemplateRevision
+        && AppliesTo(service.Spec);
+
+    public static bool AppliesTo(ServiceSpec spec) =>
+        spec is { HasAutomaticOrder: true, Update: null or { Order: null } } && GatewayOptions.Domains.IsSet(spec);
 
     /// <returns>zero if the version already serves, or if a trial could prolong an outage</returns>
     public static TimeSpan? Of(StateSnapshot state, ServiceTask task)
@@ -27,12 +29,27 @@ internal static class UpdateTrials
             .. tasks.Values.Where(one => one is { Status.Serves: true, Desired: <= TaskState.Complete })
                 .Select(one => one.Revision),
         ]);
-        if (serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null)
-            return TimeSpan.Zero;
+        var isWaived = serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null;
+        return isWaived || UsesStandbys(state, service) ? TimeSpan.Zero : LengthOf(service);
+    }
 
+    /// <summary>
+    /// The leader holds a <see cref="Services.StandbyTrial"/> instead. A leader before version 0.5 would stop the old
+    /// tasks at once.
+    /// </summary>
+    public static bool UsesStandbys(StateSnapshot state, Service service) =>
+        AppliesTo(service, service.TemplateRevision) && state.Level >= Formats.Version05
+        && service.UpdateStatus!.Canary == 0 && ProbeOptions.HasCheck(service.Spec)
+        && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;
+
+    public static TimeSpan LengthOf(Service service)
+    {
         // The trial counts against the deadline, most of which must remain for the start.
-        TimeSpan?[] limits =
-            [Defaults.UpdateMonitor, service.Spec.Update?.Monitor, ServiceOptions.UpdateDeadline.Of(service.Spec) / 4];
+        TimeSpan[] limits =
+        [
+            Defaults.UpdateMonitor, service.Spec.Update?.Monitor ?? Defaults.UpdateMonitor,
+            ServiceOptions.UpdateDeadline.Of(service.Spec) / 4,
+        ];
         return limits.Min();
     }
 }

@@ -42,6 +42,7 @@ internal sealed class UpdateProgress
     private readonly ILookup<TaskSlot, ServiceTask>? _canaries;
     private readonly bool _hasAllCanaries;
     private readonly RolloutRetries? _retries;
+    private readonly StandbyTrial? _standbyTrial;
 
     /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
     private readonly HashSet<TaskSlot>? _slotsDuringRetry;
@@ -69,6 +70,7 @@ internal sealed class UpdateProgress
         if (Policy.FailureAction != FailureAction.Continue)
             _missingNode = Coverage.ReasonToHoldUpdate(plan.State, service);
         _isOnHold = _missingNode is not null || UpdateGate.Holds(plan.State, service);
+        _standbyTrial = StandbyTrial.Of(plan, service, Parallelism);
         if (_began is { } began && RolloutRetries.AppliesTo(service))
             _retries = new RolloutRetries(plan, service, began, Monitor);
         if (_retries is { IsRetrying: true })
@@ -126,7 +128,7 @@ internal sealed class UpdateProgress
 
     /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
     public bool AwaitsProof(ServiceTask old, ServiceTask successor) =>
-        _retries is not null && IsOutdated(old) && !StopsFirst(old) && _retries.IsUnproven(successor);
+        (_standbyTrial is not null || _retries?.IsUnproven(successor) == true) && IsOutdated(old) && !StopsFirst(old);
 
     /// <summary>The old task is restarted although it has a successor, which may be retried for minutes.</summary>
     public bool OutlastsRetry(ServiceTask old, ServiceTask successor) =>
@@ -187,9 +189,11 @@ internal sealed class UpdateProgress
             ? task.Place with { Number = ~task.Slot }
             : task.Place;
 
-    /// <summary>Of two old tasks in a slot, this one stays: the other is the canary of an overtaken update.</summary>
-    public bool IsProven(ServiceTask task) => CanarySplit.IsCanaryStage(_service)
-        && CanarySplit.IsRequested(_service.Spec) && task.Revision == _status!.From;
+    /// <summary>Of two tasks in a slot, this one stays: the other is from a failed or superseded update.</summary>
+    public bool IsProven(ServiceTask task) =>
+        _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
+        && (UpdateTrials.AppliesTo(_service.Spec)
+            || (CanarySplit.IsCanaryStage(_service) && CanarySplit.IsRequested(_service.Spec)));
 
     private bool KeepsOldTasks => _keepsOldTasks ??= CanarySplit.IsCanaryStage(_service)
         && CanarySplit.IsRequested(_service.Spec) && !Exclusiveness.IsOnePerSlot(_service.Spec)
@@ -232,7 +236,9 @@ internal sealed class UpdateProgress
             return false;
         if (!task.Status.Serves || _retries?.IsUnproven(task) == true)
             return true;
-        var rest = Policy.Delay >= Trial || IsTried ? Policy.Delay : Trial;
+        if (_standbyTrial?.MayPass(task.Place) == false)
+            return true;
+        var rest = Policy.Delay >= Trial || _standbyTrial is not null || IsTried ? Policy.Delay : Trial;
         return IsNew(task) && task.RunningSince + rest is { } rested && IsAhead(rested);
     }
 

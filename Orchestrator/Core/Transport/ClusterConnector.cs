@@ -20,6 +20,8 @@ public sealed class ClusterConnector
     private ClusterConnector(Func<Action<PeerException>, SslClientAuthenticationOptions> makeOptions) =>
         _makeOptions = makeOptions;
 
+    private Action<Socket>? OnConnected { get; init; }
+
     /// <summary>As a node of the cluster.</summary>
     public static ClusterConnector ForNode(LiveIdentity identity, TimeProvider clock) => new(refused =>
     {
@@ -41,6 +43,9 @@ public sealed class ClusterConnector
 
     /// <summary>Does not verify the server's certificate.</summary>
     internal static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
+
+    /// <summary>A copy that reports the socket of each new connection. The connection keeps owning it.</summary>
+    internal ClusterConnector Observed(Action<Socket> onConnected) => new(_makeOptions) { OnConnected = onConnected };
 
     /// <summary>
     /// A handler for HTTP/2 to <c>https://ip:port</c>; the caller disposes it. A failure is inside the
@@ -112,7 +117,7 @@ public sealed class ClusterConnector
         }
     }
 
-    private static async Task<SslStream> HandshakeAsync(
+    private async Task<SslStream> HandshakeAsync(
         DnsEndPoint manager, SslClientAuthenticationOptions options, CancellationToken ct)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -122,6 +127,7 @@ public sealed class ClusterConnector
             await socket.ConnectAsync(manager, ct);
             stream = new SslStream(new NetworkStream(socket, ownsSocket: true));
             await stream.AuthenticateAsClientAsync(options, ct);
+            OnConnected?.Invoke(socket);
             return stream;
         }
         catch

@@ -233,7 +233,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             await _work.RunAsync(streams, ct);
             _work = null;
             ct.ThrowIfCancellationRequested();
-            LogLeadsNoMore(_logger, leadership.Term);
+            LogLeadsNoMore(_logger, leadership.Term, leadership.EndReason);
         }
         // The log has ended, and says why itself.
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
@@ -245,6 +245,6 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     [LoggerMessage(LogLevel.Information, "this manager is now the leader, in term {Term}")]
     private static partial void LogLeads(ILogger logger, ulong term);
 
-    [LoggerMessage(LogLevel.Information, "this manager is no longer the leader; it was leader in term {Term}")]
-    private static partial void LogLeadsNoMore(ILogger logger, ulong term);
+    [LoggerMessage(LogLevel.Information, "this manager is no longer the leader; it was leader in term {Term}: {Why}")]
+    private static partial void LogLeadsNoMore(ILogger logger, ulong term, string why);
 }

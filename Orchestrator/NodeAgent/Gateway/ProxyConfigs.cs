@@ -183,6 +183,7 @@ internal static class ProxyConfigs
         Targets = task.Targets,
         Revision = task.Revision,
         IsSuspended = task.IsSuspended,
+        IsStandby = task.IsStandby,
         IsRemote = task.Node != view.Self,
     };
 

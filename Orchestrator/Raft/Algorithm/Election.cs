@@ -3,6 +3,9 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>Leader election with pre-vote: requests and grants votes.</summary>
 internal sealed class Election(RaftState state)
 {
+    /// <summary>Marks the read with which a follower probes a silent leader. All versions respond to a read.</summary>
+    public const ulong ProbeTicket = 0;
+
     private readonly HashSet<MemberId> _granted = [];
 
     /// <summary>A member does not campaign while its disk is stalled or a snapshot is replacing its log.</summary>
@@ -17,18 +20,32 @@ internal sealed class Election(RaftState state)
     /// <summary>A single voter need not wait for the election timeout.</summary>
     private bool IsAlone => state.Role == RaftRole.Follower && state.IsVoter && state.Members.Effective.Quorum() == 1;
 
+    private bool IsHeartbeatLate => !state.Leader.IsNone && state.Timer.Silent >= 2 * state.Options.HeartbeatTicks;
+
     /// <summary>There is an active leader, so a vote request would only be disruptive.</summary>
     public bool IsLed => state.Role == RaftRole.Leader || (!state.Leader.IsNone && state.Timer.IsFresh);
 
-    public void Tick()
+    /// <param name="isHostUp">see <see cref="RaftCore.Tick(Predicate{MemberId})"/></param>
+    public void Tick(Predicate<MemberId> isHostUp)
     {
-        state.Timer.Tick();
+        var isLeaderBusy = IsHeartbeatLate && isHostUp(state.Leader);
+        // The leader's host can only fail to acknowledge something that was sent.
+        if (isLeaderBusy && state.Timer.Silent % state.Options.HeartbeatTicks == 0)
+            state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeTicket));
+        state.Timer.Tick(isLeaderBusy);
         if (!state.Timer.IsOver && !IsAlone)
             return;
         if (CanCampaign)
             StartPreVote();
         else
             state.ForgetLeader();
+    }
+
+    /// <summary>A member that has stepped down refuses the probe, and gets no more grace.</summary>
+    public void OnProbeReply(Message.ReadIndexReply reply)
+    {
+        if (reply.Index == 0 && reply.From == state.Leader)
+            state.Timer.EndGrace();
     }
 
     /// <summary>Leadership transfer: campaigns immediately, without a pre-vote.</summary>

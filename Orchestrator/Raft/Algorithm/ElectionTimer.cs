@@ -4,15 +4,18 @@ namespace Orchestrator.Raft.Algorithm;
 internal sealed class ElectionTimer
 {
     private readonly int _electionTicks;
+    private readonly int _graceTicks;
     private readonly Random _random;
     private int _elapsed;
     private int _timeout;
+    private int _graceLeft;
     private bool _leaderIsLost;
 
-    public ElectionTimer(int electionTicks, int seed)
+    public ElectionTimer(RaftOptions options)
     {
-        _electionTicks = electionTicks;
-        _random = new Random(seed);
+        _electionTicks = options.ElectionTicks;
+        _graceTicks = options.GraceTicks;
+        _random = new Random(options.Seed);
         Restart();
     }
 
@@ -21,12 +24,29 @@ internal sealed class ElectionTimer
     /// <summary>The leader, if one is known, was heard from within the minimum election timeout.</summary>
     public bool IsFresh => _elapsed < _electionTicks && !_leaderIsLost;
 
-    public void Tick() => _elapsed++;
+    /// <summary>Ticks since the last restart, including those of the grace period.</summary>
+    public int Silent { get; private set; }
+
+    /// <summary>
+    /// For a busy leader, the timer pauses just before the minimum timeout. The random part then still follows, and
+    /// keeps the followers from campaigning together.
+    /// </summary>
+    public void Tick(bool isLeaderBusy)
+    {
+        Silent++;
+        if (isLeaderBusy && _graceLeft > 0 && _elapsed == _electionTicks - 1)
+            _graceLeft--;
+        else
+            _elapsed++;
+    }
+
+    public void EndGrace() => _graceLeft = 0;
 
     /// <summary>Picks a new random timeout, so that a tie between members does not repeat.</summary>
     public void Restart()
     {
-        _elapsed = 0;
+        (_elapsed, Silent) = (0, 0);
+        _graceLeft = _graceTicks;
         _leaderIsLost = false;
         _timeout = _random.Next(_electionTicks, 2 * _electionTicks);
     }
@@ -35,6 +55,7 @@ internal sealed class ElectionTimer
     public void Shorten()
     {
         _leaderIsLost = true;
+        EndGrace();
         var wait = _random.Next(Math.Min(2, _electionTicks / 2), Math.Max(3, _electionTicks / 2));
         _timeout = Math.Min(_timeout, _elapsed + wait);
     }

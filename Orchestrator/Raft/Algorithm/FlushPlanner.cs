@@ -9,8 +9,6 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
     private HardState _submitted = durable;
     private Flush? _inFlight;
     private int _age;
-    private int _idle;
-    private bool _probeDue;
 
     /// <summary>The current term and vote, which may not be durable yet.</summary>
     public HardState Current { get; set; } = durable;
@@ -31,13 +29,7 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
     {
         if (_inFlight is not null)
             _age++;
-        else
-            _idle++;
     }
-
-    /// <summary>Probes the disk by rewriting the hard state, to detect a stall before a real write does.</summary>
-    /// <param name="ticks">the minimum idle time before a probe</param>
-    public void ProbeIfIdle(int ticks) => _probeDue |= _inFlight is null && _idle >= ticks;
 
     public void Write(Message.SnapshotChunk chunk)
     {
@@ -54,11 +46,11 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
         var installs = IsInstalling && mayInstall;
         var chunk = IsInstalling && !mayInstall ? null : Chunk;
         var changed = _submitted != Current;
-        if (!changed && !_probeDue && chunk is null && (installs || !log.HasUnflushed))
+        if (!changed && chunk is null && (installs || !log.HasUnflushed))
             return null;
-        var hardState = changed || _probeDue ? Current : (HardState?)null;
+        var hardState = changed ? Current : (HardState?)null;
         _submitted = Current;
-        (_age, _idle, _probeDue) = (0, 0, false);
+        _age = 0;
         return _inFlight = new Flush
         {
             HardState = hardState,

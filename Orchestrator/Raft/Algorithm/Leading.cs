@@ -5,9 +5,6 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>The leader's state for one term: accepts proposals, replicates, commits and serves reads.</summary>
 internal sealed class Leading
 {
-    /// <summary>Heartbeats write nothing, so an idle leader probes its disk after so many election timeouts.</summary>
-    private const int DiskProbePeriods = 2;
-
     private readonly RaftState _state;
     private readonly ProgressTable _table;
     private readonly Replication _replication;
@@ -26,6 +23,9 @@ internal sealed class Leading
 
     private int _sinceHeartbeat;
     private bool _hasReplacedSnapshot;
+
+    /// <summary>Ticks of the current write during which the followers had already committed its entries.</summary>
+    private int _diskLag;
 
     public Leading(RaftState state)
     {
@@ -54,7 +54,8 @@ internal sealed class Leading
 
     public void End() => _reads.RefuseAll();
 
-    public void Tick()
+    /// <param name="isHostUp">see <see cref="RaftCore.Tick(Predicate{MemberId})"/></param>
+    public void Tick(Predicate<MemberId> isHostUp)
     {
         var heartbeat = ++_sinceHeartbeat >= _state.Options.HeartbeatTicks;
         if (heartbeat)
@@ -62,10 +63,13 @@ internal sealed class Leading
         _replication.Tick(heartbeat);
         _transfer.Tick();
         _removals.Tick();
-        if (_state.Members.Effective.Voters() > 1)
-            _state.Disk.ProbeIfIdle(DiskProbePeriods * ElectionTicks);
-        if (_state.DiskIsStalled || !_table.HasActiveQuorum(ElectionTicks))
-            _state.StepDown();
+        // While all disks are slow, another leader would be no faster.
+        if (_state.Commit > _state.Log.Durable)
+            _diskLag++;
+        if (!_table.HasActiveQuorum(isHostUp))
+            _state.StepDown(StepDownCause.NoQuorum);
+        else if (_diskLag >= ElectionTicks + _state.Options.GraceTicks)
+            Resign(StepDownCause.SlowDisk);
     }
 
     /// <summary>Sends everything that has accumulated since the previous call.</summary>
@@ -145,7 +149,11 @@ internal sealed class Leading
         _replication.Snapshots.OnReply(progress, reply);
     }
 
-    public void OnDurable() => Commit();
+    public void OnDurable()
+    {
+        _diskLag = 0;
+        Commit();
+    }
 
     /// <summary>
     /// The first entry to keep when compacting up to <paramref name="wanted"/>. Also keeps the entries needed by a
@@ -171,7 +179,7 @@ internal sealed class Leading
         if (_replication.Snapshots.Unreadable(read) || _state.IsSnapshotLost)
             return;
         if (_hasReplacedSnapshot)
-            Resign();
+            Resign(StepDownCause.UnreadableSnapshot);
         else
             _state.LoseSnapshot();
         _hasReplacedSnapshot = true;
@@ -205,16 +213,16 @@ internal sealed class Leading
         if (_removals.Expects(agreed))
             _removals.OnCommitted(++_round);
         if (!_state.Members.HasUncommitted && !_state.IsVoter)
-            Resign();
+            Resign(StepDownCause.NoLongerVoter);
     }
 
     /// <summary>Sends the final commit index, transfers leadership to the best voter, and steps down.</summary>
-    private void Resign()
+    private void Resign(StepDownCause cause)
     {
         Send();
         if (_table.BestVoter(ElectionTicks) is { } successor)
             _state.Outbox.Send(new Message.TimeoutNow(_state.Self, successor.Id, _state.Term));
-        _state.StepDown();
+        _state.StepDown(cause);
     }
 
     private void ConfirmReads()

@@ -52,13 +52,20 @@ internal sealed class ProgressTable(RaftState state)
         return Quorum.Agreed(reached);
     }
 
-    /// <summary>CheckQuorum: whether a quorum responded within this many ticks.</summary>
-    public bool HasActiveQuorum(int ticks) =>
-        Agreed(1, progress => progress.Silent < ticks ? 1UL : 0) == 1;
+    /// <summary>CheckQuorum: whether a quorum has responded recently, or is only busy.</summary>
+    public bool HasActiveQuorum(Predicate<MemberId> isHostUp)
+    {
+        var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);
+        // Asking the kernel costs a system call, so the common case does without.
+        return IsQuorum(peer => peer.Silent < timeout)
+            || IsQuorum(peer => peer.Silent < timeout || (peer.Silent < timeout + grace && isHostUp(peer.Id)));
+    }
 
     /// <summary>The most up-to-date of the recently active voters.</summary>
     public ReplicationProgress? BestVoter(int ticks) =>
         _voters.Where(progress => progress.Silent < ticks).MaxBy(progress => progress.Match);
 
     public ReplicationProgress? FindVoter(MemberId id) => _voters.FirstOrDefault(progress => progress.Id == id);
+
+    private bool IsQuorum(Predicate<ReplicationProgress> counts) => Agreed(1, peer => counts(peer) ? 1UL : 0) == 1;
 }

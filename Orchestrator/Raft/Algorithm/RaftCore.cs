@@ -62,16 +62,28 @@ internal sealed class RaftCore
                 member.Id, member.Match, member.State, member.Silent < _state.Options.ElectionTicks)),
         ];
 
-    public void Tick()
+    public StepDownCause LastStepDown => _state.LastStepDown;
+
+    /// <inheritdoc cref="RaftState.DiskIsStalled"/>
+    public bool DiskIsStalled => _state.DiskIsStalled;
+
+    /// <summary>A tick without knowledge of the peers' hosts.</summary>
+    public void Tick() => Tick(static _ => false);
+
+    /// <param name="isHostUp">
+    /// whether a peer's kernel acknowledges what this member sends. A silent peer is then only busy, and gets
+    /// <see cref="RaftOptions.GraceTicks"/> more. Like all timing, this does not affect safety.
+    /// </param>
+    public void Tick(Predicate<MemberId> isHostUp)
     {
         if (_state.LostData is not null)
             return;
         _state.Disk.Tick();
         _state.Asked.Tick();
         if (_state.Leading is { } leading)
-            leading.Tick();
+            leading.Tick(isHostUp);
         else
-            _election.Tick();
+            _election.Tick(isHostUp);
     }
 
     /// <summary>Handles a message. Stale, duplicate or unexpected messages have no effect.</summary>
@@ -222,6 +234,7 @@ internal sealed class RaftCore
             case Message.AppendReply reply: _state.Leading?.OnAppendReply(reply); break;
             case Message.SnapshotReply reply: _state.Leading?.OnSnapshotReply(reply); break;
             case Message.ReadIndex req: OnReadIndex(req); break;
+            case Message.ReadIndexReply { Ticket: Election.ProbeTicket } reply: _election.OnProbeReply(reply); break;
             case Message.ReadIndexReply reply: _state.Asked.OnReply(reply); break;
             case Message.Forward req: OnForward(req); break;
             case Message.ForwardRefused refused:

@@ -15,6 +15,13 @@ internal sealed record RaftOptions
     /// <summary>The minimum election timeout. The actual timeout is random and less than twice this.</summary>
     public int ElectionTicks { get; init; } = 20;
 
+    /// <summary>
+    /// How much longer a member waits for a peer that is silent but whose host is up, and for its own disk while the
+    /// followers' disks are faster. A replacement for a hung leader must still be elected before the leases of
+    /// exclusive tasks expire.
+    /// </summary>
+    public int GraceTicks => 3 * ElectionTicks;
+
     /// <summary>Bytes of one command.</summary>
     public int MaxEntryBytes { get; init; } = 8 * 1024 * 1024;
 

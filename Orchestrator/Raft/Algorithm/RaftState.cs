@@ -22,7 +22,7 @@ internal sealed class RaftState
             if (entry.Kind == EntryKind.Membership && entry.Index > start.Snapshot.Index)
                 Members.Append(entry.Index, MembershipCodec.Decode(entry.Payload.Span));
         }
-        Timer = new ElectionTimer(options.ElectionTicks, options.Seed);
+        Timer = new ElectionTimer(options);
         Asked = new FollowerReads(this);
     }
 
@@ -41,6 +41,8 @@ internal sealed class RaftState
 
     /// <summary>Leader-only state; null in other roles.</summary>
     public Leading? Leading { get; private set; }
+
+    public StepDownCause LastStepDown { get; private set; }
 
     public ulong Commit { get; private set; }
     public ulong Applied { get; private set; }
@@ -96,11 +98,11 @@ internal sealed class RaftState
     }
 
     /// <summary>Becomes a follower in the same term.</summary>
-    public void StepDown()
+    public void StepDown(StepDownCause cause)
     {
         Role = RaftRole.Follower;
         SetLeader(MemberId.None);
-        EndLeadership();
+        EndLeadership(cause);
     }
 
     /// <summary>Called on an election timeout when this member cannot campaign.</summary>
@@ -170,7 +172,7 @@ internal sealed class RaftState
     public void LoseData(string what)
     {
         LostData = what;
-        StepDown();
+        StepDown(StepDownCause.LostData);
     }
 
     private void StartTerm(ulong term, MemberId vote, RaftRole role)
@@ -180,14 +182,15 @@ internal sealed class RaftState
         Outbox.StartTerm();
         Role = role;
         SetLeader(MemberId.None);
-        EndLeadership();
+        EndLeadership(StepDownCause.HigherTerm);
     }
 
-    private void EndLeadership()
+    private void EndLeadership(StepDownCause cause)
     {
         if (Leading is not { } leading)
             return;
         Leading = null;
+        LastStepDown = cause;
         leading.End();
         Timer.Restart();
     }

@@ -17,6 +17,9 @@ internal interface IPeerTransport
     void Send(Message message);
 
     PeerLink LinkTo(MemberId member);
+
+    /// <summary>The link is up, and the member's kernel acknowledges its data, however busy the member is.</summary>
+    bool IsHostUp(MemberId member);
 }
 
 /// <param name="Problem">why the link is down, for display; empty if no problem is known</param>

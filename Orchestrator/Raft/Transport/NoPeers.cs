@@ -20,5 +20,7 @@ internal sealed class NoPeers : IPeerTransport
         // No peers to send to.
     }
 
+    public bool IsHostUp(MemberId member) => false;
+
     public PeerLink LinkTo(MemberId member) => new(false, "this manager has no connections to other managers");
 }

@@ -18,6 +18,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
     private volatile string _address;
     private string? _announced;
     private volatile bool _isUp;
+    private volatile PeerStream? _stream;
     private volatile string _problem = "";
 
     /// <param name="addresses">tried in turn; at least one</param>
@@ -32,6 +33,9 @@ internal sealed partial class PeerSender : IAsyncDisposable
     }
 
     public PeerLink Link => new(_isUp, _problem);
+
+    /// <inheritdoc cref="IPeerTransport.IsHostUp"/>
+    public bool IsHostUp => _isUp && _stream?.IsHostUp == true;
 
     public PeerQueue Queue => _queue;
 
@@ -116,6 +120,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
     private async Task RunAsync(CallEnd end, Action opened, CancellationToken ct)
     {
         using var stream = new PeerStream(_address, _context.Connector, _context.Options);
+        _stream = stream;
         await stream.RunAsync(_route.Hello with { Address = _context.Address }, _queue, end, opened, ct);
     }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Core.Transport;
 
@@ -9,13 +10,17 @@ internal sealed class PeerStream : IDisposable
 {
     private readonly PeerOptions _options;
     private readonly HttpClient _client;
+    private volatile Socket? _socket;
 
     /// <param name="address"><c>ip:port</c></param>
     public PeerStream(string address, ClusterConnector connector, PeerOptions options)
     {
         _options = options;
-        _client = connector.CreateStreamingClient(address, options.Ping);
+        _client = connector.Observed(socket => _socket = socket).CreateStreamingClient(address, options.Ping);
     }
+
+    /// <inheritdoc cref="IPeerTransport.IsHostUp"/>
+    public bool IsHostUp => _socket is { } socket && TcpInfo.IsAcknowledged(socket);
 
     /// <summary>Sends queued messages until the peer ends the stream.</summary>
     /// <param name="end">notified when the request body has ended</param>

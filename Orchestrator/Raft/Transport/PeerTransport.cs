@@ -92,6 +92,8 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
             Format = _connected.GetValueOrDefault(member)?.Format ?? 0,
         };
 
+    public bool IsHostUp(MemberId member) => _senders.GetValueOrDefault(member)?.IsHostUp == true;
+
     /// <summary>Bytes that wait to be sent to a member.</summary>
     public long QueuedTo(MemberId member) => _senders.GetValueOrDefault(member)?.Queue.Bytes ?? 0;
 

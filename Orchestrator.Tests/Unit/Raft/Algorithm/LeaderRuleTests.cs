@@ -157,56 +157,6 @@ public sealed class LeaderRuleTests
     }
 
     [Test]
-    public void A_leader_whose_disk_hangs_steps_down_despite_quorum_contact()
-    {
-        var one = new One().Leads();
-        one.Core.Propose(new byte[1]);
-        one.Says();
-        for (var tick = 0; tick < CoreGroup.ElectionTicks; tick++)
-        {
-            one.Acknowledged(1, Two);
-            one.Ticks(1);
-        }
-        Assert.That(one.Core.Role, Is.EqualTo(RaftRole.Follower));
-    }
-
-    [Test]
-    public void An_idle_leader_probes_its_disk_and_steps_down_when_it_hangs()
-    {
-        var one = new One().Leads();
-        TickWithAcks(one, (2 * CoreGroup.ElectionTicks) - 1);
-        Assert.That(one.Pending, Is.Null);
-        TickWithAcks(one, 1);
-        Assert.That(one.Pending!.HardState, Is.EqualTo(new HardState(1, Self)), "what is there already");
-        one.Flushes();
-        TickWithAcks(one, 2 * CoreGroup.ElectionTicks);
-        Assert.That(one.Pending, Is.Not.Null);
-        Assert.That(one.Core.Role, Is.EqualTo(RaftRole.Leader));
-        TickWithAcks(one, CoreGroup.ElectionTicks);
-        Assert.That(one.Core.Role, Is.EqualTo(RaftRole.Follower));
-    }
-
-    [Test]
-    public void A_busy_leader_or_sole_voter_does_not_probe_its_disk()
-    {
-        var busy = new One().Leads();
-        for (var round = 0; round < 4; round++)
-        {
-            TickWithAcks(busy, CoreGroup.ElectionTicks);
-            busy.Core.Propose(new byte[1]);
-            busy.Says();
-            Assert.That(busy.Pending!.HardState, Is.Null);
-            busy.Flushes();
-        }
-        var alone = new One(membership: Voters(1));
-        alone.Ticks(1);
-        alone.Flushes();
-        alone.Flushes();
-        alone.Ticks(10 * CoreGroup.ElectionTicks);
-        Assert.That((alone.Core.Role, alone.Pending), Is.EqualTo((RaftRole.Leader, (Flush?)null)));
-    }
-
-    [Test]
     public void A_leader_never_overwrites_or_deletes_its_own_entries()
     {
         var one = new One(new HardState(1, MemberId.None), [Entry(1, 1), Entry(2, 1)]).Leads();
@@ -290,15 +240,5 @@ public sealed class LeaderRuleTests
         Assert.That(one.Reads, Is.EqualTo(new[] { new ReadReady(5, 0) }));
         one.Hears(new Message.ReadIndexReply(Two, Self, 1, 5, 9));
         Assert.That(one.Reads, Has.Count.EqualTo(1), "each once");
-    }
-
-    /// <summary>Ticks the leader while a peer keeps acknowledging.</summary>
-    private static void TickWithAcks(One one, int ticks)
-    {
-        for (var tick = 0; tick < ticks; tick++)
-        {
-            one.Acknowledged(1, Two);
-            one.Ticks(1);
-        }
     }
 }

@@ -62,7 +62,7 @@ internal sealed class FlushQueue(World world, MemberProcess process)
         if (world.IsHealed)
             return Timeline.Tick / 10;
         return world.Chance(world.Profile.Stalls)
-            ? world.Random.Next(4 * World.ElectionTicks * (int)Timeline.Tick)
+            ? world.Random.Next(8 * World.ElectionTicks * (int)Timeline.Tick)
             : world.Random.Next(10, world.Profile.FlushTime + 10);
     }
 }

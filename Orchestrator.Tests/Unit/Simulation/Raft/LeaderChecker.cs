@@ -6,6 +6,9 @@ namespace Orchestrator.Tests.Unit.Simulation.Raft;
 /// <summary>Invariants on leader election and on how soon a leader must step down.</summary>
 internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships, Terms terms)
 {
+    /// <summary>An election timeout and the grace period.</summary>
+    private const int LongestWait = 4 * World.ElectionTicks;
+
     private readonly Dictionary<ulong, MemberProcess> _leaders = [];
     private readonly ConditionalWeakTable<MemberProcess, Seen> _seen = [];
 
@@ -17,15 +20,15 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
         RequireMonotonic(process, seen);
         if (!process.Leads)
         {
-            seen.LeadsSince = null;
+            (seen.LeadsSince, seen.BehindSince) = (null, null);
             return;
         }
         if (seen.LeadsSince is null || seen.Term != seen.LeadsInTerm)
             Begin(process, seen);
-        RequireResponsiveDisk(process, seen.LeadsSince!.Value);
+        RequireResponsiveDisk(process, seen);
         if (!ReferenceEquals(seen.Membership, process.Core.Membership))
             (seen.Membership, seen.MembershipSince) = (process.Core.Membership, process.Ticks);
-        RequireQuorum(process, Math.Max(seen.LeadsSince.Value, seen.MembershipSince));
+        RequireQuorum(process, Math.Max(seen.LeadsSince!.Value, seen.MembershipSince));
     }
 
     private void RequireMonotonic(MemberProcess process, Seen seen)
@@ -59,13 +62,17 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
             "only voters lead", () => Name(process));
     }
 
-    /// <summary>A leader must step down when a flush hangs for an election timeout.</summary>
-    private static void RequireResponsiveDisk(MemberProcess process, long since)
+    /// <summary>A leader must step down when the followers have committed the entries of a flush that hangs.</summary>
+    private static void RequireResponsiveDisk(MemberProcess process, Seen seen)
     {
-        if (process.Flushes.Since is not { } flushing)
+        if (process.Flushes.Since is not { } flushing || process.Core.CommitIndex <= process.Core.DurableIndex)
+        {
+            seen.BehindSince = null;
             return;
-        var hung = process.Ticks - Math.Max(flushing, since);
-        SafetyViolation.Unless(hung <= World.ElectionTicks + 1, "a leader whose disk hangs steps down",
+        }
+        seen.BehindSince ??= process.Ticks;
+        var hung = process.Ticks - Math.Max(flushing, seen.BehindSince.Value);
+        SafetyViolation.Unless(hung <= LongestWait + 1, "a leader whose disk hangs steps down",
             () => $"{Name(process)} leads term {process.Core.Term}, its flush has been out for {hung} ticks");
     }
 
@@ -98,6 +105,7 @@ internal sealed class LeaderChecker(Ledger ledger, MembershipChecker memberships
         public ulong Term { get; set; }
         public ulong Commit { get; set; }
         public long? LeadsSince { get; set; }
+        public long? BehindSince { get; set; }
         public ulong LeadsInTerm { get; set; }
         public Membership? Membership { get; set; }
         public long MembershipSince { get; set; }

@@ -106,6 +106,9 @@ public sealed record ProxyTask
 
     /// <summary>It runs on another node.</summary>
     [Key(7)] public bool IsRemote { get; init; }
+
+    /// <inheritdoc cref="RoutedTask.IsStandby"/>
+    [Key(8)] public bool IsStandby { get; init; }
 }
 
 [MessagePackObject]

@@ -271,6 +271,12 @@ public sealed record RoutedTask
     /// <summary>Nodes before version 0.5 use the route's own port and protocol.</summary>
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
+    /// <summary>
+    /// Its successor is on trial, so proxies use it only if no other task can be reached. Those before version 0.5
+    /// balance over both, as in any start-first update.
+    /// </summary>
+    [Key(18)] public bool IsStandby { get; init; }
+
     /// <summary>An attached container.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);
 }

@@ -53,10 +53,13 @@ internal sealed record ServiceRoutes
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
         if (sent is not null && service is not null && isLastResort)
             sent = WithoutServingTask(state, service, sent);
+        var standbys = stored is null ? [] : StandbyTrial.Standbys(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
             if (RowOf(state, task, service, isLastResort) is not { } row)
                 continue;
+            if (standbys.Contains(task.Id))
+                row = row with { IsStandby = true };
             tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
             isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
@@ -303,7 +306,7 @@ internal sealed record ServiceRoutes
 
     private static bool AreEqual(RoutedTask one, RoutedTask other) =>
         one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
-        && one.IsTakingOver == other.IsTakingOver
+        && one.IsTakingOver == other.IsTakingOver && one.IsStandby == other.IsStandby
         && one.HttpPort == other.HttpPort && one.Revision == other.Revision && one.IsSuspended == other.IsSuspended
         && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())

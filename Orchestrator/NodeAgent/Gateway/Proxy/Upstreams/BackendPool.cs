@@ -24,6 +24,7 @@ internal sealed class BackendPool
     private readonly Backend[] _all;
     private readonly Backend[] _canaries = [];
     private readonly Backend[] _stable;
+    private readonly Backend[] _standbys;
     private readonly int _canaryPercent;
     private readonly Dictionary<ulong, Backend> _byHash = [];
 
@@ -33,9 +34,11 @@ internal sealed class BackendPool
     /// <param name="backends">one for each of the service's tasks, in their order</param>
     public BackendPool(Backend[] backends, ProxyService service, long seed)
     {
-        (_all, _stable, _random) = (backends, backends, (ulong)seed);
+        (_all, _random) = (backends, (ulong)seed);
         foreach (var (backend, task) in backends.Zip(service.Tasks))
             (backend.Spec, _byHash[backend.Hash]) = (task, backend);
+        _standbys = Array.FindAll(backends, backend => backend.Spec.IsStandby);
+        _stable = Array.FindAll(backends, backend => !backend.Spec.IsStandby);
         if (service.Http.Split is not { } split)
             return;
         _canaries = Array.FindAll(backends, backend => backend.Spec.Revision == split.Revision);
@@ -70,6 +73,7 @@ internal sealed class BackendPool
             && (int)(Mix(query.Affinity ?? Next()) % 100) < _canaryPercent;
         var (first, second) = wantsCanary ? (_canaries, _stable) : (_stable, _canaries);
         return Choose(first, query, evenEjected: false) ?? Choose(second, query, evenEjected: false)
+            ?? Choose(_standbys, query, evenEjected: false)
             ?? (evenEjected ? Choose(_all, query, evenEjected: true) : null);
     }
 
