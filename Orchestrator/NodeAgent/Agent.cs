@@ -100,9 +100,9 @@ public sealed partial class Agent : IDisposable
         var networks = new KnownNetworks();
         _engineNetworks = new EngineNetworkKeeper(context, networks);
         _guests = new GuestLoops(context, _roster, networks);
-        networks.Changed = () =>
+        networks.Changed = areNetworksChanged =>
         {
-            _engineNetworks.Look();
+            _engineNetworks.Look(isUrgent: areNetworksChanged);
             _guests.Look();
         };
         var lease = new ManagerLease(
@@ -265,7 +265,7 @@ public sealed partial class Agent : IDisposable
     {
         _worker.Recover();
         _guests.EngineRecovered();
-        _engineNetworks.Look();
+        _engineNetworks.Look(isUrgent: true);
     }
 
     private void TaskChanged()

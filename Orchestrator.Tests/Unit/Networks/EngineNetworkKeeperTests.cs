@@ -78,7 +78,7 @@ public sealed class EngineNetworkKeeperTests : IAsyncDisposable
     [Test]
     public async Task The_runtime_keeps_its_networks_until_the_first_manager_update()
     {
-        _keeper.Look();
+        _keeper.Look(isUrgent: true);
         _known.Take(new NetworkSet { Complete = true, Networks = [Network("shop")] });
         await Eventually.True("the runtime is told", () => !_runtime.KeptNetworks.IsEmpty);
         Assert.That(_runtime.KeptNetworks.First().Single().Name, Is.EqualTo("shop"));

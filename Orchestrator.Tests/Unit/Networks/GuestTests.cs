@@ -57,7 +57,7 @@ public sealed class GuestTests : IAsyncDisposable
         };
         _desk = new GuestDesk(_context, new ManagerRoster([_manager.Address]), _known);
         var server = new GuestServer(_context, _desk, _known);
-        _known.Changed = server.Look;
+        _known.Changed = _ => server.Look();
         _runtime.Networks["e1"] = new NetworkId("shop");
         _runtime.Networks["e2"] = new NetworkId("tasks-only");
         _runtime.Networks["e3"] = new NetworkId("gone");

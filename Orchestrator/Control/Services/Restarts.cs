@@ -59,11 +59,12 @@ internal static class Restarts
     }
 
     /// <summary>
-    /// Uses no attempt and adds no backoff. The short delay spares a host that is shutting down a loop of starts.
+    /// Uses no attempt and adds no backoff. A minimum interval spares a host that is shutting down a loop of starts.
     /// </summary>
     private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
     {
-        var moved = Replacement.Move(ended, end + MinAfterSuccess);
+        var isRepeated = end < (ended.RunningSince ?? end) + MinAfterSuccess;
+        var moved = Replacement.Move(ended, isRepeated ? end + MinAfterSuccess : end);
         return moved with
         {
             Failures = RanStably(ended) ? 0 : moved.Failures,

@@ -10,7 +10,25 @@ namespace Orchestrator.Executable.DaemonHost;
 /// </summary>
 internal static class BinaryPages
 {
+    // From sys/mman.h.
     private const int DontNeed = 4;
+    private const int ReadOnly = 1;
+
+    /// <summary>
+    /// Makes the runtime's type descriptors read-only, so that <see cref="Release"/> covers them. They are never
+    /// written, but the compiler puts them into the writable segment on Linux: in one block, sorted by assembly, with
+    /// the array types last.
+    /// </summary>
+    public static void ProtectTypeDescriptors()
+    {
+        if (RuntimeFeature.IsDynamicCodeSupported)
+            return;
+        var page = (nuint)Environment.SystemPageSize;
+        var start = ((nuint)typeof(Contracts.WireJson).TypeHandle.Value + page) & ~(page - 1);
+        var end = (nuint)typeof(byte[]).TypeHandle.Value & ~(page - 1);
+        if (start < end)
+            _ = LibC.mprotect(start, end - start, ReadOnly);
+    }
 
     public static void Release()
     {

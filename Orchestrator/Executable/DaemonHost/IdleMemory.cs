@@ -38,6 +38,7 @@ internal static class IdleMemory
     /// <param name="lightLoad">bytes allocated per period below which a small heap is collected</param>
     public static async Task RunAsync(TimeProvider time, long lightLoad, CancellationToken ct)
     {
+        BinaryPages.ProtectTypeDescriptors();
         using var timer = new PeriodicTimer(Period, time);
         var before = 0L;
         var collected = -MaxGarbage; // the startup maps much of the binary, whatever it allocates

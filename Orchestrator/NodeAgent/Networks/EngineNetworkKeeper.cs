@@ -10,21 +10,32 @@ internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetwo
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
+    /// <summary>Batches the syncs that only repair, which would otherwise slow the engine while it starts tasks.
+    /// </summary>
+    private static readonly TimeSpan RepairDelay = TimeSpan.FromSeconds(1);
+
     private readonly ILogger _log = agent.Loggers.For("Agents.EngineNetworkKeeper");
     private readonly Signal _changed = new(agent.Clock);
+    private readonly Signal _urgent = new(agent.Clock);
 
     /// <summary>Requests a sync.</summary>
-    public void Look() => _changed.Set();
+    public void Look(bool isUrgent)
+    {
+        if (isUrgent)
+            _urgent.Set();
+        _changed.Set();
+    }
 
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
         {
             await _changed.WaitAsync(ct);
+            await _urgent.WaitAsync(RepairDelay, ct);
             if (known.Told is { } desired && !await TrySyncAsync(desired, ct))
             {
                 await Task.Delay(RetryDelay, agent.Clock, ct);
-                _changed.Set();
+                Look(isUrgent: true);
             }
         }
     }

@@ -5,8 +5,8 @@ internal sealed class KnownNetworks
 {
     private volatile ReceivedNetworks? _current;
 
-    /// <summary>Called after each update.</summary>
-    public Action Changed { get; set; } = static () => { };
+    /// <summary>Called after each update, with whether it has changed the networks themselves.</summary>
+    public Action<bool> Changed { get; set; } = static _ => { };
 
     /// <summary>Null until the first update.</summary>
     public ReceivedNetworks? Told => _current;
@@ -22,7 +22,7 @@ internal sealed class KnownNetworks
                 .RemoveRange(set.GoneTasks.Select(task => task.Value))
                 .SetItems(set.Tasks.Where(task => task.IsGuest && task.Node == set.Self)
                     .Select(task => KeyValuePair.Create(task.Id.Value, task))));
-        Changed();
+        Changed(set.Complete || !set.Networks.IsEmpty || !set.GoneNetworks.IsEmpty);
     }
 }
 

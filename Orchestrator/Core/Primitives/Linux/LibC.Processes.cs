@@ -42,6 +42,9 @@ internal static partial class LibC
     public static partial int madvise(nuint start, nuint length, int advice);
 
     [LibraryImport("libc")]
+    public static partial int mprotect(nuint start, nuint length, int protection);
+
+    [LibraryImport("libc")]
     public static partial int malloc_trim(nuint padding);
 
     [LibraryImport("libc")]

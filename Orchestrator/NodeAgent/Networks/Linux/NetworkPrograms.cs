@@ -13,10 +13,17 @@ public sealed class NetworkPrograms(TimeProvider time)
     /// <param name="input">its standard input</param>
     /// <returns>its standard output</returns>
     /// <exception cref="NetworkException">the program is missing, fails, or times out</exception>
-    public async Task<string> RunAsync(
-        string space, ImmutableArray<string> command, string input, CancellationToken ct)
+    public Task<string> RunAsync(string space, ImmutableArray<string> command, string input, CancellationToken ct) =>
+        RunAfterAsync(Task.CompletedTask, space, command, input, ct);
+
+    /// <summary>The program loads while <paramref name="earlier"/> runs, and gets its input once that has succeeded.
+    /// </summary>
+    /// <inheritdoc cref="RunAsync"/>
+    public async Task<string> RunAfterAsync(
+        Task earlier, string space, ImmutableArray<string> command, string input, CancellationToken ct)
     {
         using var process = Start(space, command);
+        await earlier;
         var answer = await process.CaptureAsync(input, RunTimeout, time, ct)
             ?? throw new NetworkException($"{command[0]} did not finish within {RunTimeout.TotalSeconds} seconds");
         return answer.ExitCode == 0 ? answer.Output : throw Failed(command, answer.Errors);

@@ -143,10 +143,8 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
         {
             try
             {
-                await programs.RunAsync(router, Ip, pair.Links(exists), ct);
-                await ShapingDevices.Of(pair.Attachment.Others.Add(pair.Attachment.Address))
-                    .AttachAsync(programs, router, pair.Outer, ct);
-                await programs.RunAsync(router, Nft, pair.Elements(), ct);
+                var linking = LinkAsync(exists);
+                await Task.WhenAll(linking, programs.RunAfterAsync(linking, router, Nft, pair.Elements(), ct));
                 await configure(ct);
                 return null;
             }
@@ -154,6 +152,13 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
             {
                 return e;
             }
+        }
+
+        async Task LinkAsync(bool exists)
+        {
+            await programs.RunAsync(router, Ip, pair.Links(exists), ct);
+            await ShapingDevices.Of(pair.Attachment.Others.Add(pair.Attachment.Address))
+                .AttachAsync(programs, router, pair.Outer, ct);
         }
     }
 
