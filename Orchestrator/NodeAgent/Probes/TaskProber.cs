@@ -16,14 +16,14 @@ internal sealed record ProbeFinding(ProbeOptions Kind, string Why);
 internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found) : IAsyncDisposable
 {
     /// <summary>The minimum interval of network probes, which are cheap, while a task is starting.</summary>
-    private static readonly TimeSpan QuickPause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan CommandPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FastInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CommandInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Replaces <see cref="QuickPause"/> while requests may be held for the task.</summary>
-    private static readonly TimeSpan ActivationPause = TimeSpan.FromMilliseconds(100);
+    /// <summary>Replaces <see cref="FastInterval"/> while requests may wait for a scale-up from zero.</summary>
+    private static readonly TimeSpan ActivationInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The delay before a changed failure reason is reported. Doubles: some contain timestamps.</summary>
-    private static readonly TimeSpan ReasonPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReasonDelay = TimeSpan.FromSeconds(30);
 
     private CancellationTokenSource _stop = new();
     private Task _probing = Task.CompletedTask;
@@ -48,7 +48,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
         _pid = running.Pid;
         _stop.Dispose();
         _stop = new CancellationTokenSource();
-        // After a restart of the daemon, a container that has been ready does not face its startup probe again.
+        // After a daemon restart, the startup probe is skipped for a container that has already been ready.
         var hasStarted = !_hasFollowed
             && view.Task is ({ IsReady: true } or { Status.State: TaskState.Running, Unready.Length: > 0 });
         _hasFollowed = true;
@@ -75,113 +75,115 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     {
         var call = new ProbeCall(agent.Runtime, agent.Clock)
         {
-            Expand = (words, token) => ProbedCommand.ExpandAsync(agent, task.Assignment, words, token),
+            Expand = (args, token) => ProbedCommand.ExpandAsync(agent, task.Assignment, args, token),
             Hide = (output, token) => OutputRedaction.HideAsync(agent, task.Assignment, output, token),
         };
         var (labels, address) = (task.Assignment.ServiceLabels, AddressOf(task));
-        var subject = new Subject(
+        var run = new ContainerRun(
             container.StartedAt ?? agent.Now, probe => call.AskAsync(probe, container, address, ct))
         {
-            Urgency = ActivationOptions.ScalesToZero(labels) ? ActivationOptions.HoldTimeout.Read(labels) : default,
+            ActivationWindow =
+                ActivationOptions.ScalesToZero(labels) ? ActivationOptions.HoldTimeout.Read(labels) : default,
         };
         if (!hasStarted && ServiceOptions.Startup.Read(labels) is { } startup)
         {
-            if (!await AwaitStartupAsync(startup, subject, ct))
+            if (!await AwaitStartupAsync(startup, run, ct))
                 return;
             if (ServiceOptions.Readiness.Read(labels) is null)
                 found(new ProbeFinding(ServiceOptions.Readiness, ""));
         }
         await Task.WhenAll(new[] { ServiceOptions.Readiness, ServiceOptions.Liveness }
-            .Select(kind => kind.Read(labels) is { } probe ? AskAsync(kind, probe, subject, ct) : Task.CompletedTask)
+            .Select(kind => kind.Read(labels) is { } probe ? PollAsync(kind, probe, run, ct) : Task.CompletedTask)
             .Append(ServiceOptions.Primary.Read(labels) is { } role
-                ? FollowRoleAsync(role, subject, ct)
+                ? FollowRoleAsync(role, run, ct)
                 : Task.CompletedTask));
     }
 
     /// <summary>A probe that cannot be run counts as a failure: an unconfirmed primary must get no writes.</summary>
-    private async Task FollowRoleAsync(TaskProbe probe, Subject subject, CancellationToken ct)
+    private async Task FollowRoleAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
     {
-        await AwaitInitialDelayAsync(probe, subject, ct);
-        var course = new HealthTracker(probe.Times, DateTimeOffset.MinValue);
+        await AwaitInitialDelayAsync(probe, run, ct);
+        var tracker = new HealthTracker(probe.Times, DateTimeOffset.MinValue);
         while (true)
         {
-            var answer = await subject.Ask(probe);
-            var before = course.Health;
-            course = course.After(answer.IsYes == true, agent.Now);
-            if (course.Health != before)
-                found(new ProbeFinding(ServiceOptions.Primary, answer.Why));
+            var result = await run.Probe(probe);
+            var before = tracker.Health;
+            tracker = tracker.After(result.IsYes == true, agent.Now);
+            if (tracker.Health != before)
+                found(new ProbeFinding(ServiceOptions.Primary, result.Why));
             await LongWait.DelayAsync(probe.Times.Interval, agent.Clock, ct);
         }
     }
 
-    /// <summary>It probes often, but counts only one failure per interval.</summary>
+    /// <summary>Probes often, but counts only one failure per interval.</summary>
     /// <returns>false if the probe has failed</returns>
-    private async Task<bool> AwaitStartupAsync(TaskProbe probe, Subject subject, CancellationToken ct)
+    private async Task<bool> AwaitStartupAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
     {
-        await AwaitInitialDelayAsync(probe, subject, ct);
-        var (course, countedAt, notRun) = (new HealthTracker(probe.Times, subject.StartedAt), agent.Now, 0);
+        await AwaitInitialDelayAsync(probe, run, ct);
+        var (tracker, countedAt, notRun) = (new HealthTracker(probe.Times, run.StartedAt), agent.Now, 0);
         while (true)
         {
-            var answer = await subject.Ask(probe);
-            if (answer.IsYes == true)
+            var result = await run.Probe(probe);
+            if (result.IsYes == true)
                 return true;
-            if (answer.IsYes is null && ++notRun == probe.Times.Retries)
-                found(new ProbeFinding(ServiceOptions.Readiness, $"the startup probe could not be run: {answer.Why}"));
-            if (answer.IsYes == false && agent.Now - countedAt >= probe.Times.Interval)
-                (course, countedAt) = (course.After(false, agent.Now), agent.Now);
-            if (course.Health == ContainerHealth.Unhealthy)
+            if (result.IsYes is null && ++notRun == probe.Times.Retries)
+                found(new ProbeFinding(ServiceOptions.Readiness, $"the startup probe could not be run: {result.Why}"));
+            if (result.IsYes == false && agent.Now - countedAt >= probe.Times.Interval)
+                (tracker, countedAt) = (tracker.After(false, agent.Now), agent.Now);
+            if (tracker.Health == ContainerHealth.Unhealthy)
             {
-                found(new ProbeFinding(ServiceOptions.Liveness, $"the startup probe did not succeed: {answer.Why}"));
+                found(new ProbeFinding(ServiceOptions.Liveness, $"the startup probe did not succeed: {result.Why}"));
                 return false;
             }
             var due = probe.Times.Interval - (agent.Now - countedAt);
-            var pause = QuickPauseOf(probe, agent.Now - subject.StartedAt, subject.Urgency);
+            var pause = QuickPauseOf(probe, agent.Now - run.StartedAt, run.ActivationWindow);
             await LongWait.DelayAsync(due > TimeSpan.Zero ? Shorter(due, pause) : pause, agent.Clock, ct);
         }
     }
 
-    private Task AwaitInitialDelayAsync(TaskProbe probe, Subject subject, CancellationToken ct) =>
-        Shorter(probe.InitialDelay - (agent.Now - subject.StartedAt), probe.InitialDelay) is var rest
-        && rest > TimeSpan.Zero
-            ? LongWait.DelayAsync(rest, agent.Clock, ct)
-            : Task.CompletedTask;
-
-    private async Task AskAsync(ProbeOptions kind, TaskProbe probe, Subject subject, CancellationToken ct)
+    private Task AwaitInitialDelayAsync(TaskProbe probe, ContainerRun run, CancellationToken ct)
     {
-        await AwaitInitialDelayAsync(probe, subject, ct);
-        var course = new HealthTracker(probe.Times, subject.StartedAt) { RequiredSuccesses = probe.Successes };
-        var (reported, reportedAt, reasonPause, notRun) = ("", agent.Now, ReasonPause, 0);
+        var remaining = Shorter(probe.InitialDelay - (agent.Now - run.StartedAt), probe.InitialDelay);
+        return remaining > TimeSpan.Zero ? LongWait.DelayAsync(remaining, agent.Clock, ct) : Task.CompletedTask;
+    }
+
+    /// <summary>Repeats a readiness or liveness probe. Reports changes of health and of the failure reason.</summary>
+    private async Task PollAsync(ProbeOptions kind, TaskProbe probe, ContainerRun run, CancellationToken ct)
+    {
+        await AwaitInitialDelayAsync(probe, run, ct);
+        var tracker = new HealthTracker(probe.Times, run.StartedAt) { RequiredSuccesses = probe.Successes };
+        var (reported, reportedAt, reasonDelay, notRun) = ("", agent.Now, ReasonDelay, 0);
         for (var isFirst = kind == ServiceOptions.Readiness; ; isFirst = false)
         {
             if (!isFirst)
-                await LongWait.DelayAsync(PauseOf(kind, probe, course, subject, agent.Now), agent.Clock, ct);
-            var answer = await subject.Ask(probe);
-            if (answer.IsYes is not { } isSuccess)
+                await LongWait.DelayAsync(IntervalOf(kind, probe, tracker, run, agent.Now), agent.Clock, ct);
+            var result = await run.Probe(probe);
+            if (result.IsYes is not { } isSuccess)
             {
                 // Report why the task does not become ready. A task that is ready or live keeps its status.
-                if (kind == ServiceOptions.Readiness && !course.HasSucceeded && ++notRun == probe.Times.Retries)
-                    found(new ProbeFinding(kind, $"the probe could not be run: {answer.Why}"));
+                if (kind == ServiceOptions.Readiness && !tracker.HasSucceeded && ++notRun == probe.Times.Retries)
+                    found(new ProbeFinding(kind, $"the probe could not be run: {result.Why}"));
                 continue;
             }
-            var before = course.Health;
-            course = course.After(isSuccess, agent.Now);
-            var isNewReason = course.Health == ContainerHealth.Unhealthy && !isSuccess && answer.Why != reported
-                && agent.Now >= reportedAt + reasonPause;
-            if (course.Health == before && !isNewReason)
+            var before = tracker.Health;
+            tracker = tracker.After(isSuccess, agent.Now);
+            var isNewReason = tracker.Health == ContainerHealth.Unhealthy && !isSuccess && result.Why != reported
+                && agent.Now >= reportedAt + reasonDelay;
+            if (tracker.Health == before && !isNewReason)
                 continue;
-            reasonPause = isNewReason ? reasonPause * 2 : ReasonPause;
-            (reported, reportedAt) = (answer.Why, agent.Now);
-            found(new ProbeFinding(kind, answer.Why));
+            reasonDelay = isNewReason ? reasonDelay * 2 : ReasonDelay;
+            (reported, reportedAt) = (result.Why, agent.Now);
+            found(new ProbeFinding(kind, result.Why));
         }
     }
 
     /// <summary>Probes a starting task more often, so that its readiness is detected early.</summary>
-    private static TimeSpan PauseOf(
-        ProbeOptions kind, TaskProbe probe, HealthTracker course, Subject subject, DateTimeOffset now)
+    private static TimeSpan IntervalOf(
+        ProbeOptions kind, TaskProbe probe, HealthTracker tracker, ContainerRun run, DateTimeOffset now)
     {
-        var isAwaited = kind == ServiceOptions.Readiness ? !course.HasSucceeded : course.IsInStartPeriod(now);
-        return isAwaited && course.Successes == 0
-            ? QuickPauseOf(probe, now - subject.StartedAt, subject.Urgency)
+        var isAwaited = kind == ServiceOptions.Readiness ? !tracker.HasSucceeded : tracker.IsInStartPeriod(now);
+        return isAwaited && tracker.Successes == 0
+            ? QuickPauseOf(probe, now - run.StartedAt, run.ActivationWindow)
             : probe.Times.Interval;
     }
 
@@ -189,12 +191,12 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     {
         var isCommand = probe.Way is ProbeWay.Command or ProbeWay.Exec;
         if (age < urgency)
-            return Shorter(isCommand ? CommandPause : ActivationPause, probe.Times.Interval);
-        var least = isCommand ? CommandPause : QuickPause;
-        return Shorter(age / 10 < least ? least : age / 10, probe.Times.Interval);
+            return Shorter(isCommand ? CommandInterval : ActivationInterval, probe.Times.Interval);
+        var minimum = isCommand ? CommandInterval : FastInterval;
+        return Shorter(age / 10 < minimum ? minimum : age / 10, probe.Times.Interval);
     }
 
-    private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    private static TimeSpan Shorter(TimeSpan a, TimeSpan b) => a < b ? a : b;
 
     private static IPAddress AddressOf(TaskRecord task) =>
         task.Assignment.Networks.FirstOrDefault(joined => joined.Address.Length > 0) is { } joined
@@ -202,9 +204,9 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
             : IPAddress.Loopback;
 
     /// <summary>One run of a container.</summary>
-    private sealed record Subject(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeResult>> Ask)
+    private sealed record ContainerRun(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeResult>> Probe)
     {
-        /// <summary>For this time after the start, held requests may be waiting for the task.</summary>
-        public TimeSpan Urgency { get; init; }
+        /// <summary>For this time after the start, requests may be waiting for a scale-up from zero.</summary>
+        public TimeSpan ActivationWindow { get; init; }
     }
 }

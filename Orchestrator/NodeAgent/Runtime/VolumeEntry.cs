@@ -5,10 +5,10 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// An open file, directory or link in a volume. Tasks can replace what is in a volume at any moment, so root reaches
-/// entries only through handles, and follows no link.
+/// An open file, directory or link in a volume. Tasks can replace a volume's entries at any moment, so the daemon
+/// accesses them only through handles, and follows no link.
 /// </summary>
-/// <remarks>Every method throws <see cref="IOException"/> if the kernel refuses.</remarks>
+/// <remarks>Every method throws <see cref="IOException"/> if a system call fails.</remarks>
 internal sealed class VolumeEntry : IDisposable
 {
     private readonly SafeFileHandle _handle;
@@ -28,7 +28,7 @@ internal sealed class VolumeEntry : IDisposable
 
     public bool IsFile => Type == 8;
 
-    /// <summary>When it was opened, as the other facts.</summary>
+    /// <summary>Like the other attributes, read once when the entry was opened.</summary>
     public UnixFileMode Mode => (UnixFileMode)(_status.Mode & 0xfff);
 
     public uint User => _status.User;
@@ -37,7 +37,7 @@ internal sealed class VolumeEntry : IDisposable
 
     public ulong Device => _status.FileSystem;
 
-    /// <summary>Names this very entry, for calls that take no handle. Never use it for a link.</summary>
+    /// <summary>A path to this open entry, for calls that take no handle. Never use it for a link.</summary>
     public string HandlePath => $"/proc/self/fd/{Descriptor}";
 
     public bool IsEmpty => !Names().Any();
@@ -46,11 +46,12 @@ internal sealed class VolumeEntry : IDisposable
 
     private int Descriptor => (int)_handle.DangerousGetHandle();
 
-    /// <summary>Follows links: the path of the volume itself is the host's.</summary>
-    public static VolumeEntry OpenRoot(string path) =>
-        LibC.openat(LibC.AT_FDCWD, LibC.CString(path), LibC.O_PATH | LibC.O_CLOEXEC) is var descriptor and >= 0
-            ? new VolumeEntry(descriptor)
-            : throw Failure();
+    /// <summary>Follows links, because only the host controls the path of the volume itself.</summary>
+    public static VolumeEntry OpenRoot(string path)
+    {
+        var descriptor = LibC.openat(LibC.AT_FDCWD, LibC.CString(path), LibC.O_PATH | LibC.O_CLOEXEC);
+        return descriptor >= 0 ? new VolumeEntry(descriptor) : throw Failure();
+    }
 
     /// <summary>Opens a file or directory below the root. Missing directories get the root's owner and mode.</summary>
     public static VolumeEntry OpenSubpath(string volume, string subpath)
@@ -103,21 +104,24 @@ internal sealed class VolumeEntry : IDisposable
     public VolumeEntry? Open(string name) => Open(LibC.CString(name));
 
     /// <returns>null if there is no such entry</returns>
-    private VolumeEntry? Open(byte[] name) =>
-        LibC.openat(Descriptor, name, LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC) is var descriptor and >= 0
-            ? new VolumeEntry(descriptor)
-            : Errno.Last == Errno.ENOENT ? null : throw Failure();
-
-    private VolumeEntry CreateDirectory(string name, VolumeEntry model)
+    private VolumeEntry? Open(byte[] name)
     {
-        var isNew = FileCalls.CreateDirectory(_handle, name, model.Mode);
+        var descriptor = LibC.openat(Descriptor, name, LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC);
+        if (descriptor >= 0)
+            return new VolumeEntry(descriptor);
+        return Errno.Last == Errno.ENOENT ? null : throw Failure();
+    }
+
+    private VolumeEntry CreateDirectory(string name, VolumeEntry template)
+    {
+        var isNew = FileCalls.CreateDirectory(_handle, name, template.Mode);
         if (!isNew && Errno.Last != Errno.EEXIST)
             throw Failure();
         var created = Open(LibC.CString(name)) ?? throw new IOException($"{name} was deleted while it was created");
         try
         {
             if (isNew && created.IsDirectory)
-                created.Change(model.User, model.Group, model.Mode);
+                created.Change(template.User, template.Group, template.Mode);
             return created;
         }
         catch
@@ -127,7 +131,7 @@ internal sealed class VolumeEntry : IDisposable
         }
     }
 
-    /// <summary>As terminated bytes, because names need not be UTF-8.</summary>
+    /// <summary>The entry names as NUL-terminated bytes, because they need not be UTF-8.</summary>
     private IEnumerable<byte[]> Names()
     {
         var directory = LibC.opendir(HandlePath);
@@ -136,8 +140,11 @@ internal sealed class VolumeEntry : IDisposable
         try
         {
             while (LibC.readdir(directory) is var entry and not 0)
-                if (NameOf(entry) is var name and not ([(byte)'.', 0] or [(byte)'.', (byte)'.', 0]))
+            {
+                var name = NameOf(entry);
+                if (name is not ([(byte)'.', 0] or [(byte)'.', (byte)'.', 0]))
                     yield return name;
+            }
             if (Errno.Last != 0)
                 throw Failure();
         }

@@ -6,14 +6,14 @@ using Orchestrator.Core.Primitives.Archives;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Puts uploaded files into a volume, but only while it holds nothing except an earlier upload. Files are never merged
-/// with data, because a database does not survive a foreign file beside its own.
+/// Seeds a volume: writes uploaded files into it, but only while it holds nothing except an earlier upload. Files are
+/// never merged with data, because a database does not survive a foreign file beside its own.
 /// </summary>
-/// <param name="directory">of the volume's data</param>
-/// <param name="entries">each after its folder</param>
+/// <param name="directory">the volume's data directory</param>
+/// <param name="entries">ordered so that each follows its folder</param>
 internal sealed class VolumeSeed(string directory, IReadOnlyList<BundleEntry> entries)
 {
-    /// <summary>Has the digest of the last upload, then the fingerprints of its entries.</summary>
+    /// <summary>The file that lists the digest of the last upload, then the fingerprints of its entries.</summary>
     private const string RecordName = UploadNames.Record;
 
     /// <summary>Replaces the digest while entries of two uploads may be present.</summary>
@@ -45,6 +45,16 @@ internal sealed class VolumeSeed(string directory, IReadOnlyList<BundleEntry> en
         if (dropped.Exists(entry => Mounted.Contains(entry.Name)))
             return false;
         WriteRecord(writer, Incomplete, present.Concat(entries));
+        var isComplete = WriteChanges(writer, present, outdated, dropped);
+        if (isComplete)
+            WriteRecord(writer, _digest, entries);
+        return isComplete;
+    }
+
+    /// <returns>false if a running task prevented one of the changes</returns>
+    private bool WriteChanges(
+        BundleWriter writer, List<BundleEntry> present, List<BundleEntry> outdated, List<BundleEntry> dropped)
+    {
         var isComplete = true;
         foreach (var entry in dropped)
             isComplete &= writer.TryDelete(entry);
@@ -59,8 +69,6 @@ internal sealed class VolumeSeed(string directory, IReadOnlyList<BundleEntry> en
             else
                 isComplete &= writer.TryReplace(old, entry);
         }
-        if (isComplete)
-            WriteRecord(writer, _digest, entries);
         return isComplete;
     }
 

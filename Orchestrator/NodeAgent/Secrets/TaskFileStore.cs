@@ -30,11 +30,11 @@ internal sealed class TaskFileStore(string root)
     private const string UploadsSuffix = ".uploads";
     private const string ProgramSuffix = ".program";
 
-    /// <summary>Between the task's id and the name of an init container or sidecar.</summary>
+    /// <summary>Separates the task's id from the name of an init container or sidecar.</summary>
     private const char MemberSeparator = '+';
 
-    private readonly Lock _gate = new();
-    private ImmutableDictionary<FileId, TaskFileContent> _sent = ImmutableDictionary<FileId, TaskFileContent>.Empty;
+    private readonly Lock _lock = new();
+    private ImmutableDictionary<FileId, TaskFileContent> _received = ImmutableDictionary<FileId, TaskFileContent>.Empty;
 
     private TaskTokenSet _tokens = new();
 
@@ -44,12 +44,12 @@ internal sealed class TaskFileStore(string root)
 
     public bool IsAvailable => root.Length > 0;
 
-    public ImmutableArray<FileId> Sent => [.. Volatile.Read(ref _sent).Keys];
+    public ImmutableArray<FileId> Sent => [.. Volatile.Read(ref _received).Keys];
 
     public void Take(TaskFileSet set)
     {
-        lock (_gate)
-            _sent = _sent.RemoveRange(set.Removed)
+        lock (_lock)
+            _received = _received.RemoveRange(set.Removed)
                 .SetItems(set.Put.Select(content => KeyValuePair.Create(content.Id, content)));
     }
 
@@ -61,7 +61,7 @@ internal sealed class TaskFileStore(string root)
             _failures[key] = (RuntimeFailure.NotYet, value.Error);
             return;
         }
-        lock (_gate)
+        lock (_lock)
             try
             {
                 CreateRoot();
@@ -79,13 +79,14 @@ internal sealed class TaskFileStore(string root)
     public Exception? Take(TaskTokenSet set)
     {
         Exception? failure = null;
-        lock (_gate)
+        lock (_lock)
         {
             _tokens = set;
             foreach (var (task, token) in set.Tokens)
                 try
                 {
-                    if (IsAvailable && AccountFolderOf(new TaskId(task)) is var path && Directory.Exists(path))
+                    var path = IsAvailable ? AccountFolderOf(new TaskId(task)) : null;
+                    if (path is not null && Directory.Exists(path))
                         new ServiceAccountFolder(path).Write(token, set);
                 }
                 catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -105,8 +106,8 @@ internal sealed class TaskFileStore(string root)
         if (ServiceOptions.ServiceAccount.Read(task.ServiceLabels) is not { Length: > 0 } name)
             return null;
         if (!IsAvailable)
-            throw Refused("this host has no in-memory file system for service account tokens: mount a tmpfs at /run");
-        lock (_gate)
+            throw Reject("this host has no in-memory file system for service account tokens: mount a tmpfs at /run");
+        lock (_lock)
         {
             if (!_tokens.Tokens.TryGetValue(task.TaskId.Value, out var token))
                 throw new RuntimeException(RuntimeFailure.NotYet,
@@ -122,7 +123,7 @@ internal sealed class TaskFileStore(string root)
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                throw Refused($"cannot write the task's service account token: {e.Message}", e);
+                throw Reject($"cannot write the task's service account token: {e.Message}", e);
             }
         }
     }
@@ -149,13 +150,13 @@ internal sealed class TaskFileStore(string root)
         if (!container.NamesFiles)
             return null;
         if (!IsAvailable)
-            throw Refused("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
+            throw Reject("this host has no in-memory file system for secrets and configs: mount a tmpfs at /run");
         var folder = new TaskFolder(FolderOf(task.TaskId, member), container.Secrets, container.Configs);
         if (Directory.Exists(folder.Path))
             return folder.Probed();
         var (secrets, configs) = (SecretContents(container, task.TaskId), Contents("config", container.Configs));
         var context = task with { Texts = TextsOf(container, secrets, configs) };
-        Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Fill(file, context)))]);
+        Write(folder, [.. secrets.Concat(configs).Select(file => (file.Reference, Render(file, context)))]);
         return folder.Probed();
     }
 
@@ -166,7 +167,7 @@ internal sealed class TaskFileStore(string root)
         if (!container.HasUploads())
             return null;
         var folder = UploadsOf(task, container, member);
-        lock (_gate)
+        lock (_lock)
             try
             {
                 CreateRoot();
@@ -176,7 +177,7 @@ internal sealed class TaskFileStore(string root)
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
             {
-                throw Refused($"cannot unpack the task's uploaded files: {e.Message}", e);
+                throw Reject($"cannot unpack the task's uploaded files: {e.Message}", e);
             }
     }
 
@@ -184,7 +185,7 @@ internal sealed class TaskFileStore(string root)
     public TaskFolder PrepareProgram(TaskId task, string target, byte[] content)
     {
         if (!IsAvailable)
-            throw Refused("this host has no in-memory file system for the task's program: mount a tmpfs at /run");
+            throw Reject("this host has no in-memory file system for the task's program: mount a tmpfs at /run");
         var file = new FileReference { Id = default, Name = "program", Target = target, Mode = 0b101_101_101 };
         var folder = new TaskFolder(FolderOf(task) + ProgramSuffix, [], [file]);
         if (!Directory.Exists(folder.Path))
@@ -204,9 +205,9 @@ internal sealed class TaskFileStore(string root)
         return [.. Variables("config", configs), .. Variables("secret", secrets)];
 
         // A template can include a secret.
-        IEnumerable<VariableSource> Variables(string kind, ImmutableArray<SentFile> files) =>
+        IEnumerable<VariableSource> Variables(string kind, ImmutableArray<ReceivedFile> files) =>
             files.Where(file => file.Reference.IsVariable()).Select(file => new VariableSource(
-                file.Reference.VariableName()!, $"{kind} {file.Reference.Name}", Fill(file, context),
+                file.Reference.VariableName()!, $"{kind} {file.Reference.Name}", Render(file, context),
                 IsSecret: kind == "secret" || file.Content.IsTemplate));
     }
 
@@ -222,7 +223,7 @@ internal sealed class TaskFileStore(string root)
     public bool HasTemplateWith(ContainerSpec container, ReadOnlySpan<byte> text)
     {
         foreach (var file in container.Secrets.Concat(container.Configs))
-            if (Volatile.Read(ref _sent).GetValueOrDefault(file.Id) is { IsTemplate: true } content
+            if (Volatile.Read(ref _received).GetValueOrDefault(file.Id) is { IsTemplate: true } content
                 && content.Data.Span.IndexOf(text) >= 0)
                 return true;
         return false;
@@ -237,9 +238,8 @@ internal sealed class TaskFileStore(string root)
     {
         var hasFiles = !container.Secrets.Concat(container.Configs).All(file => file.IsVariable() || file.IsUpload());
         var lacksUploads = container.HasUploads() && !UploadsOf(task, container, member).Exists;
-        if ((hasFiles && !Directory.Exists(FolderOf(task, member))) || lacksUploads || container.Secrets.Any(secret =>
-            Volatile.Read(ref _sent).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
-            && !ProvidedOf(task).Has(secret.Id)))
+        var lacksFiles = hasFiles && !Directory.Exists(FolderOf(task, member));
+        if (lacksFiles || lacksUploads || container.Secrets.Any(secret => LacksProvidedValue(task, secret)))
             throw Lost("the task's secrets and configs were lost because the host restarted after it was prepared");
     }
 
@@ -257,11 +257,15 @@ internal sealed class TaskFileStore(string root)
             Remove(owner => !kept.Contains(owner));
     }
 
+    private bool LacksProvidedValue(TaskId task, FileReference secret) =>
+        Volatile.Read(ref _received).GetValueOrDefault(secret.Id) is { Driver.Length: > 0 }
+        && !ProvidedOf(task).Has(secret.Id);
+
     private void Remove(Func<TaskId, bool> hasEnded)
     {
         foreach (var key in _failures.Keys.Where(key => hasEnded(key.Task)))
             _failures.TryRemove(key, out _);
-        lock (_gate)
+        lock (_lock)
         {
             if (!Directory.Exists(root))
                 return;
@@ -276,7 +280,7 @@ internal sealed class TaskFileStore(string root)
     private void Write(TaskFolder folder, ImmutableArray<(FileReference Reference, ReadOnlyMemory<byte> Data)> files)
     {
         var unfinished = folder with { Path = folder.Path + Unfinished };
-        lock (_gate)
+        lock (_lock)
             try
             {
                 CreateRoot();
@@ -289,7 +293,7 @@ internal sealed class TaskFileStore(string root)
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 TaskFolder.Delete(unfinished.Path);
-                throw Refused($"cannot write the task's secrets and configs: {e.Message}", e);
+                throw Reject($"cannot write the task's secrets and configs: {e.Message}", e);
             }
     }
 
@@ -311,13 +315,13 @@ internal sealed class TaskFileStore(string root)
 
     private static TaskId OwnerOf(string folder) => new(Path.GetFileName(folder).Split('.', MemberSeparator)[0]);
 
-    private ImmutableArray<SentFile> Contents(string kind, ImmutableArray<FileReference> named) =>
+    private ImmutableArray<ReceivedFile> Contents(string kind, ImmutableArray<FileReference> named) =>
     [
-        .. named.Select(one => new SentFile(one, Volatile.Read(ref _sent).GetValueOrDefault(one.Id)
-            ?? throw new RuntimeException(RuntimeFailure.NotYet, $"waiting for a manager to send {kind} {one.Name}"))),
+        .. named.Select(file => new ReceivedFile(file, Volatile.Read(ref _received).GetValueOrDefault(file.Id)
+            ?? throw new RuntimeException(RuntimeFailure.NotYet, $"waiting for a manager to send {kind} {file.Name}"))),
     ];
 
-    private ImmutableArray<SentFile> SecretContents(ContainerSpec container, TaskId task) =>
+    private ImmutableArray<ReceivedFile> SecretContents(ContainerSpec container, TaskId task) =>
     [
         .. Contents("secret", container.Secrets).Select(file => file.Content.Driver.Length == 0 ? file : file with
         {
@@ -325,24 +329,25 @@ internal sealed class TaskFileStore(string root)
         }),
     ];
 
-    private RuntimeException Missing(TaskId task, SentFile file)
+    private RuntimeException Missing(TaskId task, ReceivedFile file)
     {
         var subject = $"secret {file.Reference.Name} from plugin {file.Content.Driver}";
-        return !_failures.TryGetValue((task, file.Content.Id), out var failure)
-            ? new(RuntimeFailure.NotYet, $"waiting for {subject}")
-            : failure.Kind == RuntimeFailure.NotYet ? new(failure.Kind, $"waiting for {subject}: {failure.Text}")
-            : Refused($"cannot store {subject}: {failure.Text}");
+        if (!_failures.TryGetValue((task, file.Content.Id), out var failure))
+            return new(RuntimeFailure.NotYet, $"waiting for {subject}");
+        if (failure.Kind == RuntimeFailure.NotYet)
+            return new(failure.Kind, $"waiting for {subject}: {failure.Text}");
+        return Reject($"cannot store {subject}: {failure.Text}");
     }
 
     private static TemplateTexts TextsOf(
-        ContainerSpec container, ImmutableArray<SentFile> secrets, ImmutableArray<SentFile> configs) => new()
+        ContainerSpec container, ImmutableArray<ReceivedFile> secrets, ImmutableArray<ReceivedFile> configs) => new()
     {
         Variable = name => ValueOf(container.Env, name),
         Secret = name => TextOf(secrets, name),
         Config = name => TextOf(configs, name),
     };
 
-    private static ReadOnlyMemory<byte> Fill(SentFile file, TemplateContext task)
+    private static ReadOnlyMemory<byte> Render(ReceivedFile file, TemplateContext task)
     {
         var (reference, content) = file;
         if (!content.IsTemplate)
@@ -354,7 +359,7 @@ internal sealed class TaskFileStore(string root)
         }
         catch (TemplateException e)
         {
-            throw Refused($"template {reference.Name}: {e.Message}", e);
+            throw Reject($"template {reference.Name}: {e.Message}", e);
         }
     }
 
@@ -375,15 +380,15 @@ internal sealed class TaskFileStore(string root)
     private static string? ValueOf(ImmutableArray<string> env, string name) => env
         .LastOrDefault(entry => entry.StartsWith($"{name}=", StringComparison.Ordinal))?[(name.Length + 1)..];
 
-    private static string? TextOf(ImmutableArray<SentFile> files, string name) =>
+    private static string? TextOf(ImmutableArray<ReceivedFile> files, string name) =>
         files.Where(file => file.Reference.Target == name)
             .Select(file => Encoding.UTF8.GetString(file.Content.Data.Span)).FirstOrDefault();
 
-    private static RuntimeException Refused(string message, Exception? inner = null) =>
+    private static RuntimeException Reject(string message, Exception? inner = null) =>
         new(RuntimeFailure.Rejected, message, inner);
 
     private static RuntimeException Lost(string message) =>
         new(RuntimeFailure.Rejected, message) { Details = TaskError.Of(TaskErrorKind.HostEvent) };
 
-    private sealed record SentFile(FileReference Reference, TaskFileContent Content);
+    private sealed record ReceivedFile(FileReference Reference, TaskFileContent Content);
 }

@@ -11,7 +11,10 @@ using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Sessions;
 
-/// <summary>One session with one manager.</summary>
+/// <summary>
+/// One session with one manager: a bidirectional stream on which the agent receives assignments, and sends task
+/// statuses and heartbeats. The fence lets exclusive tasks run only while the node holds a lease from the leader.
+/// </summary>
 internal sealed class AgentSession(AgentContext agent, AgentSessionContext context, LogStreams logs, TimeSpan ping)
 {
     /// <summary>From the connection to the manager's first frame.</summary>
@@ -24,7 +27,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     private ulong _version;
 
     /// <summary>The version of the last applied network set; 0 for none.</summary>
-    private ulong _networks;
+    private ulong _networkVersion;
 
     /// <summary>Set by the connected leader: the roster's settings may be those of an earlier one.</summary>
     private volatile bool _acceptsUsage;
@@ -32,7 +35,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     /// <summary>The leader's Raft term, from its first frame. Never completes if that frame has no term.</summary>
     public Task<ulong> Term => _term.Task;
 
-    /// <summary>There is a status or a description to send.</summary>
+    /// <summary>Signals that there is a status or a description to send.</summary>
     public void Wake() => _sendSignal.Set();
 
     /// <summary>Returns when the managers remove this node. Any other end of the session throws.</summary>
@@ -41,8 +44,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     public async Task RunAsync(ManagerConnection connection, CallEnd end, CancellationToken ct)
     {
         using var session = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var limit = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
-        using var handshake = CancellationTokenSource.CreateLinkedTokenSource(session.Token, limit.Token);
+        using var timeout = new CancellationTokenSource(HandshakeTimeout, agent.Clock);
+        using var handshake = CancellationTokenSource.CreateLinkedTokenSource(session.Token, timeout.Token);
         using var receiving = new CancellationTokenSource();
         var sending = Task.CompletedTask;
         context.Outbox.Restart();
@@ -58,10 +61,10 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 handshake.Token);
             await using var stream = await response.Content.ReadAsStreamAsync(handshake.Token);
             await HandshakeAsync(stream, handshake.Token);
-            limit.CancelAfter(Timeout.InfiniteTimeSpan);
+            timeout.CancelAfter(Timeout.InfiniteTimeSpan);
             await ReceiveLoopAsync(stream, connection, receiving.Token);
         }
-        catch (OperationCanceledException) when (limit.IsCancellationRequested && !ct.IsCancellationRequested)
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested && !ct.IsCancellationRequested)
         {
             throw new SessionException($"the manager did not respond within {HandshakeTimeout.TotalSeconds:0} s");
         }
@@ -93,7 +96,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 + $"in term {context.Roster.Settings.Term}") { Leader = "" };
         context.Roster.Succeeded();
         context.Status.Connected();
-        Take(settings);
+        Apply(settings);
         if (settings.Term > 0)
             _term.TrySetResult(settings.Term);
     }
@@ -105,10 +108,10 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
             switch (await ReadAsync(stream, ct))
             {
                 case SessionSettings settings:
-                    Take(settings);
+                    Apply(settings);
                     break;
                 case NetworkSet set:
-                    Take(set);
+                    Apply(set);
                     break;
                 case TaskFileSet set:
                     context.Worker.Apply(set);
@@ -117,7 +120,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                     context.Worker.Apply(set);
                     break;
                 case AssignmentSet set:
-                    Take(set);
+                    Apply(set);
                     break;
                 case VolumeRemovalSet set:
                     context.Volumes.Take(set);
@@ -152,7 +155,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         await FrameStream.ReadFrameAsync<ManagerMessage>(stream, FrameLimits.FromManager, ct)
         ?? throw new SessionException("the manager ended the session");
 
-    private void Take(SessionSettings settings)
+    private void Apply(SessionSettings settings)
     {
         Invariant.Require(settings.HeartbeatPeriod > TimeSpan.Zero, "the heartbeat period is positive");
         _acceptsUsage = settings.UsagePeriod > TimeSpan.Zero;
@@ -163,19 +166,19 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         _sendSignal.Set();
     }
 
-    private void Take(NetworkSet set)
+    private void Apply(NetworkSet set)
     {
-        var known = Volatile.Read(ref _networks);
+        var known = Volatile.Read(ref _networkVersion);
         if (!set.Complete && (known == 0 || set.AppliesTo != known))
             throw new SessionException(
                 $"missed a network update: received one for version {set.AppliesTo}, have {known}");
         agent.Network.Take(set);
         context.Networks.Take(set);
-        Volatile.Write(ref _networks, set.ResultsIn);
+        Volatile.Write(ref _networkVersion, set.ResultsIn);
         _sendSignal.Set();
     }
 
-    private void Take(AssignmentSet set)
+    private void Apply(AssignmentSet set)
     {
         if (!set.Follows(_version))
         {
@@ -194,7 +197,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     private async Task SendLoopAsync(Stream stream, CancellationToken ct)
     {
         var reported = context.Monitor.Current;
-        var inForce = 0UL;
+        var acknowledged = 0UL;
         var usage = context.Usage.Latest;
         var hello = new AgentHello
         {
@@ -202,7 +205,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         };
         await SendAsync(stream, hello, ct);
         // Use the monotonic clock: setting the wall clock back would delay heartbeats until the node is marked down.
-        var beat = agent.Clock.GetTimestamp();
+        var lastHeartbeat = agent.Clock.GetTimestamp();
         while (true)
         {
             if (!ReferenceEquals(reported, context.Monitor.Current))
@@ -210,39 +213,46 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 reported = context.Monitor.Current;
                 await SendAsync(stream, new AgentDescription { Description = reported }, ct);
             }
-            // Until the first network set arrives, InForce refers to an earlier session.
-            if (Volatile.Read(ref _networks) > 0 && agent.Network.InForce is var reached && reached > inForce)
+            // InForce is the applied network version. Until the first network set arrives, it is an earlier session's.
+            var applied = Volatile.Read(ref _networkVersion) > 0 ? agent.Network.InForce : 0;
+            if (applied > acknowledged)
             {
-                inForce = reached;
-                await SendAsync(stream, new NetworkReceipt { Number = reached }, ct);
+                acknowledged = applied;
+                await SendAsync(stream, new NetworkReceipt { Number = applied }, ct);
             }
-            // Once the session is over, the outbox belongs to the next one.
-            ct.ThrowIfCancellationRequested();
-            if (context.Outbox.Take() is { } statuses)
-                await SendAsync(stream, statuses, ct);
-            if (context.Lease.DueIn() <= TimeSpan.Zero)
-            {
-                var renewal = context.Outbox.Ask();
-                context.Lease.Asked(renewal.Number);
-                await SendAsync(stream, renewal, ct);
-            }
-            if (_acceptsUsage && agent.Network.TakeDemand() is { IsEmpty: false } services)
-                await SendAsync(stream, new ActivationRequest { Services = services }, ct);
+            await SendPendingAsync(stream, ct);
             if (_acceptsUsage && context.Usage.Latest is { } sampled && !ReferenceEquals(sampled, usage))
             {
                 usage = sampled;
                 await SendAsync(stream, sampled, ct);
             }
-            var due = context.Roster.Settings.HeartbeatPeriod - agent.Clock.GetElapsedTime(beat);
+            var due = context.Roster.Settings.HeartbeatPeriod - agent.Clock.GetElapsedTime(lastHeartbeat);
             if (due <= TimeSpan.Zero)
             {
-                beat = agent.Clock.GetTimestamp();
+                lastHeartbeat = agent.Clock.GetTimestamp();
                 await SendAsync(stream, new AgentHeartbeat(), ct);
                 continue;
             }
             TimeSpan[] waits = [due, context.Outbox.DueIn() ?? due, context.Lease.DueIn() ?? due];
             await _sendSignal.WaitAsync(waits.Min(), ct);
         }
+    }
+
+    /// <summary>Sends the task statuses, the lease renewal and the scale-from-zero requests that are due.</summary>
+    private async Task SendPendingAsync(Stream stream, CancellationToken ct)
+    {
+        // Once the session is over, the outbox belongs to the next one.
+        ct.ThrowIfCancellationRequested();
+        if (context.Outbox.Take() is { } statuses)
+            await SendAsync(stream, statuses, ct);
+        if (context.Lease.DueIn() <= TimeSpan.Zero)
+        {
+            var renewal = context.Outbox.Ask();
+            context.Lease.Asked(renewal.Number);
+            await SendAsync(stream, renewal, ct);
+        }
+        if (_acceptsUsage && agent.Network.TakeDemand() is { IsEmpty: false } services)
+            await SendAsync(stream, new ActivationRequest { Services = services }, ct);
     }
 
     private static async Task SendAsync(Stream stream, AgentMessage message, CancellationToken ct) =>

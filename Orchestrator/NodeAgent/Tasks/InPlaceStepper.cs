@@ -12,8 +12,8 @@ public sealed record SuspendTask(bool Unhealthy = false) : Step.Call;
 public sealed record RestartTask : Step.Call;
 
 /// <summary>
-/// Stops and restarts the containers of a task that continues: for a <see cref="Suspension"/>, and for an
-/// <see cref="Assignment.InPlaceRestart"/>. Pure.
+/// Stops and restarts the containers of a task that continues: for a <see cref="Suspension"/>, while its volumes must
+/// be at rest, and for an <see cref="Assignment.InPlaceRestart"/> after an exit or a failed check. Pure.
 /// </summary>
 internal static class InPlaceStepper
 {
@@ -23,19 +23,20 @@ internal static class InPlaceStepper
     /// <returns>null if that step applies</returns>
     public static Step? Decide(TaskRecord task, ContainerFinding seen, Step main, DateTimeOffset now)
     {
-        if (task is not { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running }
-            || task.Assignment.Desired >= TaskState.Shutdown || task.Pod?.Ending is not null)
+        var isActive =
+            task is { Dropped: false, Fenced.Length: 0, Status.State: TaskState.Starting or TaskState.Running };
+        if (!isActive || task.Assignment.Desired >= TaskState.Shutdown || task.Pod?.Ending is not null)
             return null;
-        if (task.Assignment is { Suspension: { } wanted, DefersSuspension: false }
-            && wanted.PhaseIn(task.Status) is null)
-            return new Step.Report(Restarting(task, now).WithError($"stopped: {wanted.Reason}") with
+        if (task.Assignment is { Suspension: { } requested, DefersSuspension: false }
+            && requested.PhaseIn(task.Status) is null)
+            return new Step.Report(Restarting(task, now).WithError($"stopped: {requested.Reason}") with
             {
-                Suspension = new() { Number = wanted.Number, Since = now },
+                Suspension = new() { Number = requested.Number, Since = now },
             });
         // In the other cases, the ordinary step inspects the containers or reports their removal.
         if (seen is not ContainerFinding.Seen found || (task.IsPod && seen.Members is null))
             return null;
-        // An interruption has removed the container, so there is nothing to start again.
+        // A host or engine shutdown has removed the container, so there is nothing to restart.
         if (found.Container is { Interruption: not null, StartedAt: null })
             return null;
         if (IsSuspended(task))
@@ -54,8 +55,8 @@ internal static class InPlaceStepper
         task.Status.Suspension?.Phase == SuspensionPhase.Resumed && !task.Status.State.IsTerminal()
         && VolumesOf(task.Assignment).Contains(engineName);
 
-    /// <summary>Also after a suspension is withdrawn, because a former leader's stream may still be open.</summary>
-    /// <returns>names in the engine</returns>
+    /// <summary>Also covers a withdrawn suspension, because a former leader's stream may still be open.</summary>
+    /// <returns>the volumes' names in the engine</returns>
     public static IEnumerable<string> VolumesOf(Assignment task) =>
         task.RequiredVolumes.Select(volume => volume.EngineName).Concat(task.Suspension?.Volumes ?? []);
 
@@ -109,12 +110,12 @@ internal static class InPlaceStepper
     /// <returns>null for an exclusive task, which must not run without a manager</returns>
     private static DateTimeOffset? DeadlineOf(TaskRecord task, SuspensionStatus progress, DateTimeOffset now)
     {
-        if (task.Assignment.Suspension is not { } wanted)
+        if (task.Assignment.Suspension is not { } requested)
             return now;
         if (IsExclusive(task))
             return null;
         // If the clock was set back, the time that has passed is unknown.
-        return now < progress.Since ? now : progress.Since + wanted.Limit;
+        return now < progress.Since ? now : progress.Since + requested.Limit;
     }
 
     private static Step Restart(TaskRecord task, DateTimeOffset due, DateTimeOffset now)
@@ -131,14 +132,22 @@ internal static class InPlaceStepper
             return null;
         if (main is Step.Stop { Unhealthy: true })
             return new SuspendTask(Unhealthy: true);
-        if (seen.Container is not { State: ContainerState.Exited } ended || main is not Step.Report { Status: var end }
-            || (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure))
+        if (seen.Container is not { State: ContainerState.Exited } ended || main is not Step.Report { Status: var end })
+            return null;
+        if (end.State == TaskState.Complete && policy.Condition == RestartCondition.OnFailure)
             return null;
         if (ended.Interruption is not null && !task.Unhealthy)
             return new Step.Report(Restarting(task, now).WithError(StartingAgain) with { Container = end.Container })
             {
                 RestartAt = now + PodProgress.Restart.Delay(1, chance: 0),
             };
+        return ScheduleRestart(task, ended, end, now);
+    }
+
+    /// <summary>Counts the restart, and backs off if the container keeps exiting after short runs.</summary>
+    private static Step.Report ScheduleRestart(
+        TaskRecord task, ContainerObservation ended, TaskStatus end, DateTimeOffset now)
+    {
         var shortRuns = (ended.FinishedAt ?? now) - ended.StartedAt >= PodProgress.StableRun ? 1 : task.ShortRuns + 1;
         var reason = end.Error.Length > 0 ? end.Error : "the container has exited";
         var details = (end.StoredDetails ?? TaskError.Other) with { Kind = TaskErrorKind.Restarting };

@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Owns the runners and the work they do.</summary>
+/// <summary>Owns the <see cref="TaskRunner"/> of each task on this node, and runs their loops.</summary>
 internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
 {
     /// <summary>The delay before a failed runner resumes.</summary>
@@ -16,7 +16,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private readonly Lock _lock = new();
     private readonly ConcurrentDictionary<TaskId, TaskRunner> _runners = new();
     private readonly ConcurrentDictionary<TaskId, TaskId> _successors = new();
-    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _unclaimed = [];
+    private readonly Dictionary<TaskId, ImmutableArray<ContainerObservation>> _withoutRunner = [];
     private readonly Dictionary<TaskRunner, Task> _work = [];
     private readonly Signal _emptied = new(agent.Clock);
     private readonly CancellationTokenSource _stop = new();
@@ -25,7 +25,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     private bool _listed;
     private volatile bool _anyShares;
 
-    /// <summary>Containers restart in place only after it, so that a clone of this host starts nothing.</summary>
+    /// <summary>Completes unless this host is a clone of another node. Restarts in place wait for it.</summary>
     public Task NoClone { get; init; } = Task.CompletedTask;
 
     public TaskScratch Scratch => calls.Scratch;
@@ -45,24 +45,24 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         {
             _listed = found is not null;
             foreach (var containers in (found ?? []).GroupBy(container => container.TaskId))
-                _unclaimed[containers.Key] = [.. containers];
+                _withoutRunner[containers.Key] = [.. containers];
             foreach (var task in tasks)
                 Add(task.AfterRestart(), isFresh: true);
         }
     }
 
     /// <summary>Applies a new or changed assignment, and returns the task's current record.</summary>
-    public TaskRecord Assign(Assignment wanted)
+    public TaskRecord Assign(Assignment assigned)
     {
         lock (_lock)
         {
-            var runner = Find(wanted.TaskId);
-            runner?.Assign(wanted);
-            var task = runner?.View.Task ?? Add(TaskRecord.New(wanted), isFresh: false);
-            if (wanted is { Desired: TaskState.Ready, StartsAfter: { } predecessor } && Find(predecessor) is not null)
+            var runner = Find(assigned.TaskId);
+            runner?.Assign(assigned);
+            var task = runner?.View.Task ?? Add(TaskRecord.New(assigned), isFresh: false);
+            if (assigned is { Desired: TaskState.Ready, StartsAfter: { } predecessor } && Find(predecessor) is not null)
             {
-                _successors[predecessor] = wanted.TaskId;
-                HandOver(predecessor);
+                _successors[predecessor] = assigned.TaskId;
+                StartSuccessor(predecessor);
             }
             return task;
         }
@@ -73,14 +73,14 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     {
         lock (_lock)
         {
-            _unclaimed[container.TaskId] = [container];
+            _withoutRunner[container.TaskId] = [container];
             var leftover = TaskRecord.Leftover(container.TaskId, isPod ? "" : container.ContainerId);
             if (Find(container.TaskId) is null)
                 Add(isPod ? leftover with { Pod = new PodRecord() } : leftover, isFresh: false);
         }
     }
 
-    /// <summary>Until cancelled; completes when all work of the runners has ended.</summary>
+    /// <summary>Runs until cancelled, and completes when all runners have stopped.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         try
@@ -108,11 +108,14 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
     /// <param name="isFresh">whether the listing is current</param>
     private TaskRecord Add(TaskRecord task, bool isFresh)
     {
-        ImmutableArray<ContainerObservation>? listed =
-            _unclaimed.Remove(task.TaskId, out var found) ? found : _listed ? [] : null;
+        ImmutableArray<ContainerObservation>? listed = null; // unknown without a listing
+        if (_withoutRunner.Remove(task.TaskId, out var found))
+            listed = found;
+        else if (_listed)
+            listed = ImmutableArray<ContainerObservation>.Empty;
         if (task.Boot.Length == 0)
             task = task with { Boot = agent.Uptime().Boot };
-        // A listing does not say why a container has ended or vanished.
+        // A listing does not show why a container has ended or vanished.
         if (listed?.Any(task.IsOwn) == false && Interruptions.NeedsCheck(task, null))
             listed = null;
         isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
@@ -165,7 +168,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (status.State.IsTerminal())
         {
             agent.Files.Remove(task);
-            HandOver(task);
+            StartSuccessor(task);
         }
         if (status.State != TaskState.Running || !_anyShares)
             return;
@@ -174,7 +177,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
                 runner.Retry();
     }
 
-    private void HandOver(TaskId predecessor)
+    private void StartSuccessor(TaskId predecessor)
     {
         if (_successors.TryGetValue(predecessor, out var successor) && Find(predecessor) is { } old)
             Find(successor)?.StartAfter(old.View.Task);
@@ -194,11 +197,14 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         await NoClone.WaitAsync(ct);
         // Without a pause container, the task gets a new network namespace.
         foreach (var runner in _anyShares && !task.IsPod ? All() : [])
-            if (runner.View is { Seen.AnyRuns: true, Task: var other } && SharesNetwork(other.Assignment, task.TaskId)
-                && (other.IsPod || !InPlaceStepper.IsDown(other)))
+            if (LosesNetwork(runner.View, task.TaskId))
                 runner.Fence($"{task.Assignment.TaskName}, whose network this task shares, has restarted");
         await StoppedReads.EndAsync(task.Assignment, ct);
     }
+
+    private static bool LosesNetwork(TaskAndContainer view, TaskId owner) =>
+        view.Seen.AnyRuns && SharesNetwork(view.Task.Assignment, owner)
+        && (view.Task.IsPod || !InPlaceStepper.IsDown(view.Task));
 
     private static bool SharesNetwork(Assignment task, TaskId owner) =>
         RuntimeCalls.SourcesOf(task).Any(source => source.TaskId == owner && source.Dependency.Network);

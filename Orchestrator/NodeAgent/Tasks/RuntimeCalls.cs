@@ -17,17 +17,17 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     : IDisposable
 {
     /// <summary>A pull can be slow. A change of desired state cancels it.</summary>
-    private static readonly TimeSpan PrepareLimit = TimeSpan.FromHours(1);
-    private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(2);
-    private static readonly TimeSpan InspectLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PrepareTimeout = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan InspectTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Stops mostly wait, so more of them may do it at once.</summary>
-    private const int StopsForEachCall = 4;
+    /// <summary>Stops mostly wait, so their concurrency limit is this many times higher.</summary>
+    private const int StopConcurrencyFactor = 4;
 
     private readonly ILogger _log = agent.Loggers.For("Agents.RuntimeCalls");
     private readonly SemaphoreSlim _prepares = new(agent.Options.Parallelism);
     private readonly SemaphoreSlim _changes = new(agent.Options.Parallelism);
-    private readonly SemaphoreSlim _stops = new(agent.Options.Parallelism * StopsForEachCall);
+    private readonly SemaphoreSlim _stops = new(agent.Options.Parallelism * StopConcurrencyFactor);
     private readonly PodInspector _pods = new(agent);
     private readonly GracefulStop _graceful = new(agent);
 
@@ -42,7 +42,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         if (call is Step.Locate)
             return (await directory.ListAsync(ct)).FirstOrDefault(found => found.TaskId == task.TaskId) is { } located
                 ? await Timed.RunAsync(
-                    token => Interruptions.CheckAsync(agent, task, located, token), InspectLimit, agent.Clock, ct)
+                    token => Interruptions.CheckAsync(agent, task, located, token), InspectTimeout, agent.Clock, ct)
                 : null;
         if (call is Step.Probe probe)
             return ListeningPorts.Has(probe.Container.Pid, probe.Ports, probe.OneIsEnough) ? probe.Container : null;
@@ -50,14 +50,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
             return scan.Container with { Listening = [.. ListeningPorts.Of(scan.Container.Pid)] };
         if (call is Step.Drain drain)
             return Drain(drain);
-        var gate = GateOf(call);
-        await gate.WaitAsync(ct);
+        var semaphore = SemaphoreOf(call);
+        await semaphore.WaitAsync(ct);
         using var span = AgentInstruments.Begin(call, task.Assignment);
         try
         {
             var begin = Stopwatch.GetTimestamp();
             var result = await Timed.RunAsync(
-                token => DispatchAsync(task, call, token), LimitOf(task, call), agent.Clock, ct);
+                token => DispatchAsync(task, call, token), TimeoutOf(task, call), agent.Clock, ct);
             AgentInstruments.Count(call, begin);
             if (call is not Step.Inspect && _log.IsEnabled(LogLevel.Debug))
                 LogDone(_log, task.Assignment.TaskName, call.GetType().Name, Stopwatch.GetElapsedTime(begin));
@@ -70,7 +70,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         }
         finally
         {
-            gate.Release();
+            semaphore.Release();
         }
     }
 
@@ -81,7 +81,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         await _changes.WaitAsync(ct);
         try
         {
-            return await Timed.RunAsync(token => _pods.InspectAsync(task, token), InspectLimit, agent.Clock, ct);
+            return await Timed.RunAsync(token => _pods.InspectAsync(task, token), InspectTimeout, agent.Clock, ct);
         }
         finally
         {
@@ -104,21 +104,21 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         _stops.Dispose();
     }
 
-    private SemaphoreSlim GateOf(Step.Call call) => call switch
+    private SemaphoreSlim SemaphoreOf(Step.Call call) => call switch
     {
         Step.Prepare => _prepares,
         Step.Stop or StopSidecar or SuspendTask => _stops,
         _ => _changes,
     };
 
-    private static TimeSpan LimitOf(TaskRecord task, Step.Call call) => call switch
+    private static TimeSpan TimeoutOf(TaskRecord task, Step.Call call) => call switch
     {
-        Step.Prepare => PrepareLimit,
-        Step.Stop stop => stop.Grace + ChangeLimit,
-        SuspendTask => task.Grace + ChangeLimit,
-        StopSidecar => GracefulStop.RestartGrace(task) + ChangeLimit,
-        Step.Inspect => InspectLimit,
-        _ => ChangeLimit,
+        Step.Prepare => PrepareTimeout,
+        Step.Stop stop => stop.Grace + ChangeTimeout,
+        SuspendTask => task.Grace + ChangeTimeout,
+        StopSidecar => GracefulStop.RestartGrace(task) + ChangeTimeout,
+        Step.Inspect => InspectTimeout,
+        _ => ChangeTimeout,
     };
 
     private async Task<ContainerObservation?> DispatchAsync(TaskRecord task, Step.Call call, CancellationToken ct)
@@ -151,7 +151,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 return null;
             case Step.Remove when task.IsPod:
                 // The pause container last: the others use its namespaces.
-                foreach (var container in (await _pods.ListAsync(task, ct)).OrderBy(one => one.Member == PodRole.Pause))
+                var containers = await _pods.ListAsync(task, ct);
+                foreach (var container in containers.OrderBy(entry => entry.Member == PodRole.Pause))
                     await agent.Runtime.RemoveAsync(container.ContainerId, ct);
                 return null;
             case Step.Remove remove:
@@ -172,22 +173,22 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     {
         var task = record.Assignment;
         var main = ToRuntime(task, member: null);
-        // Before anything is created: any of them may be rejected, or lack a secret.
+        // All containers are resolved before any is created: each may be rejected, or lack a secret.
         var members = task.Template.PodContainers()
-            .Select(member => (member.Name, Wanted: Named(member.Name, () => ToRuntime(task.ViewOf(member), member))))
+            .Select(member => (member.Name, Spec: Named(member.Name, () => ToRuntime(task.ViewOf(member), member))))
             .ToArray();
         main = await JoinAsync(main with { Notify = notify }, task, ct);
         await Scratch.CreateAsync(
-            [.. main.Scratch, .. members.SelectMany(one => one.Wanted.Scratch)], starts: false, ct);
+            [.. main.Scratch, .. members.SelectMany(member => member.Spec.Scratch)], starts: false, ct);
         if (!record.IsPod)
             return await agent.Runtime.PrepareAsync(main, ct);
         var role = new PodRole("", await agent.Runtime.PrepareAsync(PodRole.PauseFor(main), ct))
         {
             SharesPid = PodOptions.SharesPid.Read(task.ServiceLabels),
         };
-        foreach (var (name, wanted) in members)
+        foreach (var (name, runtimeTask) in members)
             await NamedAsync(name, () => agent.Runtime.PrepareAsync(
-                wanted with
+                runtimeTask with
                 {
                     Name = $"{main.Name}.{name}", Pod = role with { Member = name }, ResolverFile = main.ResolverFile,
                     Notify = text => notify($"container {name}: {text}"),
@@ -207,7 +208,7 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                     : agent.Runtime.StartAsync(start.ContainerId, ct));
             });
 
-    /// <param name="task">the view of the container</param>
+    /// <param name="task">the assignment as it applies to this container</param>
     /// <returns>a notice for the task, or empty</returns>
     private async Task<string> BeforeStartAsync(Assignment task, PodContainer? member, CancellationToken ct)
     {
@@ -235,14 +236,14 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     {
         if (task.IsPod && !suspend.Unhealthy)
             await _graceful.RunAsync(
-                task, (await _pods.ListAsync(task, ct)).Where(one => one.Member != PodRole.Pause), task.Grace, ct);
+                task, (await _pods.ListAsync(task, ct)).Where(entry => entry.Member != PodRole.Pause), task.Grace, ct);
         else if (await agent.Runtime.InspectAsync(task.ContainerId, ct) is { } main)
             await _graceful.RunAsync(task, [main], task.Grace, ct);
     }
 
     private async Task RestartAsync(TaskRecord task, CancellationToken ct)
     {
-        // Its secrets and networks are gone, and the managers may have replaced it.
+        // After a reboot, the task's secrets and networks are gone, and the managers may have replaced it.
         if (task.Boot != agent.Uptime().Boot)
             throw TaskEnd.Refusal(TaskErrorKind.HostEvent);
         if (task.IsPod)
@@ -288,13 +289,13 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private static RuntimeException Of(string member, RuntimeException e) =>
         new(e.Failure, $"container {member}: {e.Message}", e) { Details = e.Details };
 
-    private async Task<RuntimeTask> JoinAsync(RuntimeTask wanted, Assignment task, CancellationToken ct)
+    private async Task<RuntimeTask> JoinAsync(RuntimeTask runtimeTask, Assignment task, CancellationToken ct)
     {
         if (task.Networks.IsEmpty)
-            return wanted;
+            return runtimeTask;
         var ready = await agent.Network.PrepareAsync(
-            new TaskNetworks(task.TaskId, task.Networks, wanted.Container.Dns) { Service = task.ServiceId }, ct);
-        return wanted with
+            new TaskNetworks(task.TaskId, task.Networks, runtimeTask.Container.Dns) { Service = task.ServiceId }, ct);
+        return runtimeTask with
         {
             Networks = [.. task.Networks.Zip(ready.Attachments, ToRuntime)],
             ResolverFile = ready.ResolverFile,
@@ -320,21 +321,15 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
     private long OomScoreOf(Assignment task) => OomScores.Of(
         task.Template.Resources?.Reservations?.MemoryBytes ?? 0, node().Resources.MemoryBytes, agent.CanLowerOomScore);
 
-    /// <param name="task">the view of the container</param>
+    /// <param name="task">the assignment as it applies to this container</param>
     /// <param name="member">null for the main container</param>
     private RuntimeTask ToRuntime(Assignment task, PodContainer? member)
     {
-        var isForItself = LocalPorts.HasOverlayAddress(task);
+        var hasOwnAddress = LocalPorts.HasOverlayAddress(task);
         try
         {
             var context = TemplateContext.Of(task, node());
-            var container = TemplateExpander.Expand(task.Template.Container, context);
-            container = container with { Mounts = container.Mounts.RemoveAll(PodFeatures.IsScratch) };
-            container = ContainerSetup.Apply(TaskIsolation.Apply(task, container), context, agent.Files);
-            if (container.OomScoreAdj == 0)
-                container = container with { OomScoreAdj = OomScoreOf(task) };
-            if (agent.Sockets is { } sockets)
-                container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
+            var container = ResolveContainer(task, context);
             var uploaded = agent.Files.PrepareUploads(container, task.TaskId, member?.Name ?? "");
             if (task.ServiceLabels.ContainsKey(OneOffLabels.Source))
                 (container, uploaded) = IdleProgram.Install(task.TaskId, container, uploaded, node(), agent.Files);
@@ -343,8 +338,8 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
                 task.TaskName, GrantedResources.AddTo(container, task.Granted))
             {
                 Limits = WithinNode(task.Template.Resources?.Limits ?? new()),
-                HostPorts = isForItself ? [] : task.HostPorts,
-                OwnPorts = isForItself ? [.. task.HostPorts, .. task.IngressPorts] : [],
+                HostPorts = hasOwnAddress ? [] : task.HostPorts,
+                OwnPorts = hasOwnAddress ? [.. task.HostPorts, .. task.IngressPorts] : [],
                 Namespace = task.Namespace,
                 NodeNetwork = task.NodeNetwork,
                 Domain = IdentityOptions.DomainOf(task),
@@ -365,6 +360,19 @@ internal sealed partial class RuntimeCalls(AgentContext agent, ContainerDirector
         {
             throw new RuntimeException(RuntimeFailure.Rejected, $"template: {e.Message}", e);
         }
+    }
+
+    /// <summary>Expands templates, and applies the namespace, variables, OOM score and socket settings.</summary>
+    private ContainerSpec ResolveContainer(Assignment task, TemplateContext context)
+    {
+        var container = TemplateExpander.Expand(task.Template.Container, context);
+        container = container with { Mounts = container.Mounts.RemoveAll(PodFeatures.IsScratch) };
+        container = ContainerSetup.Apply(TaskIsolation.Apply(task, container), context, agent.Files);
+        if (container.OomScoreAdj == 0)
+            container = container with { OomScoreAdj = OomScoreOf(task) };
+        if (agent.Sockets is { } sockets)
+            container = sockets.Redirect(container, ServiceOptions.DockerSocket.Read(task.ServiceLabels));
+        return container;
     }
 
     public static ImmutableArray<SharedSource> SourcesOf(Assignment task)

@@ -20,9 +20,12 @@ internal static class TaskIsolation
             : container with { Mounts = [.. container.Mounts.Select(mount => InNamespace(task.Namespace, mount))] };
     }
 
-    private static Mount InNamespace(string space, Mount mount) =>
-        mount is not { Type: MountType.Volume, Source.Length: > 0 } ? mount
-        : EngineNames.ProblemOf(space, mount.Source) is { } problem
-            ? throw new RuntimeException(RuntimeFailure.Rejected, $"volume at {mount.Target}: {problem}")
-        : mount with { Source = EngineNames.Of(space, mount.Source) };
+    private static Mount InNamespace(string ns, Mount mount)
+    {
+        if (mount is not { Type: MountType.Volume, Source.Length: > 0 })
+            return mount;
+        if (EngineNames.ProblemOf(ns, mount.Source) is { } problem)
+            throw new RuntimeException(RuntimeFailure.Rejected, $"volume at {mount.Target}: {problem}");
+        return mount with { Source = EngineNames.Of(ns, mount.Source) };
+    }
 }

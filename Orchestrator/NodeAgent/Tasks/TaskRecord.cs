@@ -24,10 +24,10 @@ public sealed record TaskRecord
     /// <summary>The runtime has completed a stop.</summary>
     [Key(4)] public bool Stopped { get; init; }
 
-    /// <summary>It is being stopped because its health check failed.</summary>
+    /// <summary>The task is being stopped because its health check failed.</summary>
     [Key(5)] public bool Unhealthy { get; init; }
 
-    /// <summary>The managers have deleted the task, so its remains are removed.</summary>
+    /// <summary>The managers have deleted the task, so its containers and files are removed.</summary>
     [Key(6)] public bool Dropped { get; init; }
 
     /// <summary>Consecutive failed runtime calls.</summary>
@@ -75,10 +75,10 @@ public sealed record TaskRecord
     /// <inheritdoc cref="TaskStatus.HasUnappliedUploads"/>
     [Key(21)] public bool HasUnappliedUploads { get; init; }
 
-    /// <summary>Null unless the task has returned to the routes while it was stopping.</summary>
+    /// <summary>Null unless the task has rejoined load balancing while it was stopping.</summary>
     [Key(22)] public LongRequests? LongRequests { get; init; }
 
-    /// <summary>The node stops the task because the host is shutting down. The managers still want it.</summary>
+    /// <summary>The node stops the task because the host is shutting down, not at the managers' request.</summary>
     [Key(23)] public bool EndsWithHost { get; init; }
 
     public bool IsStarting => Status.CurrentState < TaskState.Running;
@@ -89,16 +89,16 @@ public sealed record TaskRecord
 
     public TimeSpan Grace => Assignment.Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod;
 
-    public static TaskRecord New(Assignment wanted) => new()
+    public static TaskRecord New(Assignment assigned) => new()
     {
-        Assignment = wanted,
-        Status = wanted.Known.State > TaskState.Assigned
-            ? wanted.Known
-            : wanted.Known with { State = TaskState.Assigned },
-        ContainerId = wanted.Known.Container?.ContainerId ?? "",
+        Assignment = assigned,
+        Status = assigned.Known.State > TaskState.Assigned
+            ? assigned.Known
+            : assigned.Known with { State = TaskState.Assigned },
+        ContainerId = assigned.Known.Container?.ContainerId ?? "",
     };
 
-    /// <summary>For a container that is ours but of no known task.</summary>
+    /// <summary>A record for a container of this cluster that belongs to no known task.</summary>
     public static TaskRecord Leftover(TaskId task, string containerId) => new()
     {
         Assignment = new Assignment
@@ -125,11 +125,13 @@ public sealed record TaskRecord
     /// for them before a restart in place.
     /// </summary>
     public TaskRecord AfterRestart() =>
-        Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete && (Status.State <= TaskState.Starting
-            || ((Status.Suspension is not null || Assignment.InPlaceRestart is not null)
-                && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels)))
+        Assignment.Desired is >= TaskState.Ready and <= TaskState.Complete
+        && (Status.State <= TaskState.Starting || MayRestartExclusively())
             ? this with { Assignment = Assignment with { Desired = TaskState.Ready, StartsAfter = null } }
             : this;
+
+    private bool MayRestartExclusively() => (Status.Suspension is not null || Assignment.InPlaceRestart is not null)
+        && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
 
     /// <summary>Lets the task start if the other one is its <see cref="Assignment.StartsAfter"/>, and has ended.
     /// </summary>
@@ -143,7 +145,7 @@ public sealed record TaskRecord
     public DateTimeOffset NextTimestamp(DateTimeOffset now) =>
         Status.IsRestarting && now < Status.Timestamp ? Status.Timestamp : now;
 
-    /// <summary>Stops the task like one that the managers no longer want.</summary>
+    /// <summary>Stops the task as if the managers had set its desired state to Shutdown.</summary>
     public TaskRecord AtHostShutdown() => Assignment.Desired >= TaskState.Shutdown || Status.State.IsTerminal()
         ? this
         : this with { EndsWithHost = true, Assignment = Assignment with { Desired = TaskState.Shutdown } };
@@ -170,10 +172,10 @@ public sealed record TaskRecord
     };
 
     /// <summary>Merges the latest assignment. The desired and observed states only advance.</summary>
-    public TaskRecord Merge(Assignment wanted) => this with
+    public TaskRecord Merge(Assignment assigned) => this with
     {
-        Assignment = wanted.Desired >= Assignment.Desired ? wanted : wanted with { Desired = Assignment.Desired },
-        Status = wanted.Known.State > Status.State ? wanted.Known : Status,
+        Assignment = assigned.Desired >= Assignment.Desired ? assigned : assigned with { Desired = Assignment.Desired },
+        Status = assigned.Known.State > Status.State ? assigned.Known : Status,
         Dropped = false,
     };
 
@@ -181,16 +183,16 @@ public sealed record TaskRecord
     public bool IsOwn(ContainerObservation container) =>
         container.Member.Length == 0 && (ContainerId.Length == 0 || container.ContainerId == ContainerId);
 
-    /// <summary>It is one of the pod's other containers, and not a copy.</summary>
+    /// <summary>Whether this is one of the pod's other containers, and not a duplicate.</summary>
     public bool HasMember(ContainerObservation container) => IsPod && container.Member.Length > 0
         && (Pod?.Find(container.Member)?.ContainerId is not { Length: > 0 } id || id == container.ContainerId);
 
-    /// <summary>Of the init containers and sidecars. Until the first inspection, only the status has them.</summary>
+    /// <summary>Init container and sidecar ids. Until the first inspection, only the status has them.</summary>
     public IEnumerable<string> MemberIds() => (Pod?.Members ?? [])
         .Where(member => member.Name != PodRole.Pause).Select(member => member.ContainerId)
         .Union(Status.Containers.Select(member => member.ContainerId)).Where(id => id.Length > 0);
 
-    /// <summary>It is fenced, and is stopped before anything is inspected: an inspection can hang.</summary>
+    /// <summary>A fenced task is stopped before anything is inspected, because an inspection can hang.</summary>
     public bool MustStopAtOnce() =>
         Fenced.Length > 0 && !Stopped && ContainerId.Length > 0 && !Status.State.IsTerminal();
 

@@ -4,17 +4,20 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Executes the steps of one task sequentially.</summary>
+/// <summary>
+/// Executes the steps of one task sequentially. A hint is a runtime event that triggers an inspection. Fencing stops
+/// the task regardless of its desired state, and cancels the calls that would delay the stop.
+/// </summary>
 internal sealed class TaskRunner(
-    TaskAndContainer first, AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events)
+    TaskAndContainer initial, AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events)
 {
     /// <summary>Debounces hints: those this soon after an inspection mostly repeat its result.</summary>
     private static readonly TimeSpan Debounce = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
     private readonly Signal _signal = new(agent.Clock);
-    private readonly TaskCompletionSource _contained = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private TaskAndContainer _view = first;
+    private readonly TaskCompletionSource _hasContainer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private TaskAndContainer _view = initial;
     private CancellationTokenSource? _preparing;
     private CancellationTokenSource? _starting;
     private CancellationTokenSource? _delayingFence;
@@ -25,11 +28,11 @@ internal sealed class TaskRunner(
     private bool _retryRequested;
 
     /// <summary>Completes when there is a container, or there will be none. In a pod, it must have started.</summary>
-    public Task Contained => _contained.Task;
+    public Task Contained => _hasContainer.Task;
 
-    public TaskId TaskId { get; } = first.Task.TaskId;
+    public TaskId TaskId { get; } = initial.Task.TaskId;
 
-    /// <summary>Checked before the container is started; null if nothing is in the way.</summary>
+    /// <summary>Checked before the container is started. Returns null if nothing blocks the start.</summary>
     public required Func<Assignment, string?> ReasonToWait { get; init; }
 
     public required Func<TaskRecord, CancellationToken, Task> BeforeRestart { get; init; }
@@ -43,7 +46,7 @@ internal sealed class TaskRunner(
         }
     }
 
-    public void Assign(Assignment wanted) => Command(view => view with { Task = view.Task.Merge(wanted) });
+    public void Assign(Assignment assignment) => Command(view => view with { Task = view.Task.Merge(assignment) });
 
     /// <inheritdoc cref="TaskRecord.After"/>
     public void StartAfter(TaskRecord other) => Command(view => view with { Task = view.Task.After(other) });
@@ -92,8 +95,8 @@ internal sealed class TaskRunner(
     /// <summary>Runs until the task is completely removed.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        await using var prober = new TaskProber(agent, Take);
-        await using var sidecars = new SidecarProbers(agent, Take);
+        await using var prober = new TaskProber(agent, OnProbeResult);
+        await using var sidecars = new SidecarProbers(agent, OnProbeResult);
         var hasScratch = View.Task.Assignment.Template.AllMounts().Any(PodFeatures.IsScratch);
         while (true)
         {
@@ -123,13 +126,13 @@ internal sealed class TaskRunner(
         }
     }
 
-    private void Take(ProbeFinding finding)
+    private void OnProbeResult(ProbeFinding finding)
     {
         Update(view => TaskProgress.Heard(view, finding));
         _signal.Set();
     }
 
-    private void Take(string sidecar, ProbeFinding finding)
+    private void OnProbeResult(string sidecar, ProbeFinding finding)
     {
         Update(view => PodProgress.Heard(view, sidecar, finding));
         _signal.Set();
@@ -180,11 +183,16 @@ internal sealed class TaskRunner(
         }
     }
 
+    /// <summary>Records the start of a call, and registers its token for the events that must cancel it.</summary>
     private TaskRecord Begin(Step.Call call, CancellationTokenSource abort)
     {
         Update(view => TaskProgress.Begin(view, call));
-        if (call is Step.Start or StartMember && agent.Uptime().Boot is var boot && boot != View.Task.Boot)
-            Update(view => view with { Task = view.Task with { Boot = boot } });
+        if (call is Step.Start or StartMember)
+        {
+            var boot = agent.Uptime().Boot;
+            if (boot != View.Task.Boot)
+                Update(view => view with { Task = view.Task with { Boot = boot } });
+        }
         lock (_lock)
         {
             _retryRequested = false;
@@ -235,14 +243,14 @@ internal sealed class TaskRunner(
         _signal.Set();
     }
 
-    /// <summary>Ends waits that have become pointless. Under the lock.</summary>
+    /// <summary>Completes or cancels the waits that the current state has made obsolete. Requires the lock.</summary>
     private void EndWaits()
     {
         var hasContainer = _view.Task.IsPod
             ? _view.Seen is ContainerFinding.Seen { Container.State: not ContainerState.Created }
             : _view.Task.ContainerId.Length > 0;
         if (hasContainer || _view.Task.Dropped || _view.Task.Status.State.IsTerminal())
-            _contained.TrySetResult();
+            _hasContainer.TrySetResult();
         var isOver = _view.Task.Fenced.Length > 0 || _view.Task.Status.State.IsTerminal();
         if (_view.Task.Dropped || isOver || _view.Task.Assignment.Desired >= TaskState.Shutdown)
             _preparing?.CancelSoon();

@@ -8,32 +8,35 @@ using Orchestrator.NodeAgent.Volumes;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>A task's lifecycle on its node, as a pure function from the current state to the next step.</summary>
+/// <summary>
+/// A task's lifecycle on its node, as a pure function from the current state to the next step. A dropped task was
+/// deleted by the managers. A fenced task is one that the node must stop regardless of its desired state.
+/// </summary>
 public static class TaskStepper
 {
     /// <summary>How long after its start a container may take to listen. It then counts as running anyway.</summary>
-    private static readonly TimeSpan ListenLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ListenTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The listen timeout without published ports: an image may expose ports that are never used.</summary>
-    private static readonly TimeSpan ServerLimit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ExposedTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long a stopping task waits for its connections, which may be idle.</summary>
-    private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The drain timeout for connections that a busy program has not yet accepted or read.</summary>
-    private static readonly TimeSpan UnservedLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan UnreadTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Time for all nodes to learn that a task takes no new connections. A tenth usually suffices.</summary>
     public static TimeSpan RotationLimit { get; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The interval between checks for listening ports or open connections.</summary>
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Between the first checks whether a task listens, if requests may be held for it.</summary>
-    private static readonly TimeSpan ActivationPause = TimeSpan.FromMilliseconds(10);
+    /// <summary>The initial interval of listen checks, if requests may be waiting for a scale-up from zero.</summary>
+    private static readonly TimeSpan ActivationInterval = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Between two checks for long requests through a proxy.</summary>
-    private static readonly TimeSpan RequestPause = TimeSpan.FromMilliseconds(250);
+    /// <summary>The interval between checks for long requests through a proxy.</summary>
+    private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(250);
 
     public static Step Next(TaskRecord task, ContainerFinding seen, DateTimeOffset now)
     {
@@ -74,15 +77,15 @@ public static class TaskStepper
     private static Step StayStopped(TaskRecord task, ContainerFinding seen) => seen switch
     {
         ContainerFinding.Seen { Container.State: ContainerState.Running } => Stop(task),
-        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => Look(task), // it may have been started manually
+        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => Inspect(task), // a user may have started it
         _ => new Step.Wait(null),
     };
 
     private static Step ShutDown(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
     {
         ContainerFinding.NotLooked when task.ContainerId.Length > 0 =>
-            task.Stopped || MayDrain(task, now) ? Look(task) : Stop(task),
-        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Look(task),
+            task.Stopped || MayDrain(task, now) ? Inspect(task) : Stop(task),
+        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Inspect(task),
         ContainerFinding.Seen { Container.State: ContainerState.Running } running =>
             Drain(task, running, now) ?? Stop(task),
         ContainerFinding.Seen { Container: var container } => new Step.Report(TaskEnd.OnRequest(container, now)),
@@ -92,8 +95,8 @@ public static class TaskStepper
     /// <summary>Stops without draining, because a replacement may start soon.</summary>
     private static Step Fence(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => task.Stopped ? Look(task) : Stop(task),
-        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Look(task),
+        ContainerFinding.NotLooked when task.ContainerId.Length > 0 => task.Stopped ? Inspect(task) : Stop(task),
+        ContainerFinding.NotLooked when task.Status.State >= TaskState.Preparing => Inspect(task),
         ContainerFinding.Seen { Container.State: ContainerState.Running } => Stop(task),
         ContainerFinding.Seen { Container: var container } => new Step.Report(TaskEnd.OfFenced(task, container, now)),
         _ => new Step.Report(TaskEnd.OfFenced(task, null, now)),
@@ -111,9 +114,9 @@ public static class TaskStepper
         if (LongRequests.Next(task, seen, now) is { } step)
             return step;
         var waited = now - (task.DrainingSince ?? now);
-        var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainLimit)
+        var drain = new Step.Drain(seen.Container, now, OnlyUnserved: waited >= DrainTimeout)
         {
-            OnlyProxied = waited >= UnservedLimit,
+            OnlyProxied = waited >= UnreadTimeout,
             WaitsForProxies = waited < task.Grace,
             ExceptPeers = task.LongRequests?.Peers ?? [],
         };
@@ -121,7 +124,7 @@ public static class TaskStepper
             return drain;
         if (!seen.Answers)
             return null;
-        var next = probedAt + (drain.OnlyProxied ? RequestPause : FirstPause);
+        var next = probedAt + (drain.OnlyProxied ? RequestInterval : PollInterval);
         return next > now ? new Step.Wait(next) { IsWatching = true } : drain;
     }
 
@@ -131,14 +134,14 @@ public static class TaskStepper
         && (task.DrainingSince is not { } since || task.Status.AwaitsLongRequest
             || (now >= since && now < since + LongestDrain(task)));
 
-    private static TimeSpan LongestDrain(TaskRecord task) => task.Grace > UnservedLimit ? task.Grace : UnservedLimit;
+    private static TimeSpan LongestDrain(TaskRecord task) => task.Grace > UnreadTimeout ? task.Grace : UnreadTimeout;
 
     private static Step Advance(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => task.Status.State switch
     {
         < TaskState.Accepted => Report(task, TaskState.Accepted, "accepted", now),
         TaskState.Accepted => Report(task, TaskState.Preparing, "preparing", now),
         TaskState.Preparing => Prepare(task, seen, now),
-        TaskState.Ready => Hold(task, seen, now),
+        TaskState.Ready => AwaitStart(task, seen, now),
         TaskState.Starting => Start(task, seen, now),
         TaskState.Running => Run(task, seen, now),
         _ => throw new UnreachableException($"a task in state {task.Status.State} does not advance"),
@@ -148,14 +151,14 @@ public static class TaskStepper
     {
         ContainerFinding.None => new Step.Prepare(),
         ContainerFinding.Seen => Report(task, TaskState.Ready, "prepared", now),
-        _ => Look(task),
+        _ => Inspect(task),
     };
 
     /// <summary>Replacements are prepared before they may start.</summary>
-    private static Step Hold(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
+    private static Step AwaitStart(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
     {
         ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
-        ContainerFinding.NotLooked => Look(task),
+        ContainerFinding.NotLooked => Inspect(task),
         ContainerFinding.Seen { Container.State: ContainerState.Created }
             when task.Assignment.Desired <= TaskState.Ready =>
             new Step.Wait(null),
@@ -165,12 +168,13 @@ public static class TaskStepper
     private static Step Start(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
     {
         ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
-        ContainerFinding.Seen { Container: { State: ContainerState.Created } created } => task.Started
-            ? new Step.Report(TaskEnd.NotStarted(created, now))
-            : task.Assignment.Desired > TaskState.Ready ? new Step.Start(task.ContainerId) : new Step.Wait(null),
+        ContainerFinding.Seen { Container: { State: ContainerState.Created } created } when task.Started =>
+            new Step.Report(TaskEnd.NotStarted(created, now)),
+        ContainerFinding.Seen { Container.State: ContainerState.Created } =>
+            task.Assignment.Desired > TaskState.Ready ? new Step.Start(task.ContainerId) : new Step.Wait(null),
         ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
         ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
-        _ => Look(task),
+        _ => Inspect(task),
     };
 
     private static Step Run(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
@@ -178,37 +182,62 @@ public static class TaskStepper
         ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
         ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
         ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
-        _ => Look(task),
+        _ => Inspect(task),
     };
 
+    /// <summary>A running container counts as starting until it is healthy, ready and listening.</summary>
     private static Step Run(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
         if (task.Unhealthy || task.Lifeless.Length > 0 || running.Health == ContainerHealth.Unhealthy)
             return LeaveRotation(task, now) ?? Stop(task) with { Unhealthy = true };
-        if (running is { Pid: 0, StartedAt: null }
-            && (task.IsStarting || PortDetector.IsActive(task)
-                || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel)))
-            return Look(task); // a listing lacks the details needed for port checks and probes
+        if (running is { Pid: 0, StartedAt: null } && NeedsDetails(task))
+            return Inspect(task);
         var portProbe = PortProbe(task, seen, now);
         if (portProbe is not null && seen.ProbedAt is null)
             return portProbe;
-        var isAwaited = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
-        var state = running.Health == ContainerHealth.Starting || portProbe is not null || isAwaited
+        var awaitsReadiness = !task.IsReady && HasReadyProbe(task) && task.IsStarting;
+        var state = running.Health == ContainerHealth.Starting || portProbe is not null || awaitsReadiness
             ? TaskState.Starting
             : TaskState.Running;
-        if (state < task.Status.CurrentState)
-            return new Step.Wait(null);
         var known = task.Status;
+        if (state < known.CurrentState)
+            return new Step.Wait(null);
+        var status = StatusOf(task, seen, state, MessageOf(state, awaitsReadiness, portProbe), portProbe, now);
+        if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
+            return new Step.Report(status);
+        if (portProbe is null)
+            return TaskTrial.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);
+        var next = seen.ProbedAt!.Value + IntervalAfter(task, now - StartOf(task, running));
+        return next > now ? new Step.Wait(next) { IsWatching = true } : portProbe;
+    }
+
+    /// <summary>Port checks and probes need the PID and the start time, which a container listing lacks.</summary>
+    private static bool NeedsDetails(TaskRecord task) => task.IsStarting || PortDetector.IsActive(task)
+        || task.Assignment.ServiceLabels.Keys.Any(ProbeOptions.IsProbeLabel);
+
+    private static string MessageOf(TaskState state, bool awaitsReadiness, Step.Probe? portProbe)
+    {
+        if (state == TaskState.Running)
+            return "started";
+        if (awaitsReadiness)
+            return "waiting for the readiness probe";
+        if (portProbe is null)
+            return "waiting for the health check";
+        return "waiting for the task to listen on port "
+            + string.Join(portProbe.OneIsEnough ? " or " : ", ", portProbe.Ports);
+    }
+
+    private static TaskStatus StatusOf(
+        TaskRecord task, ContainerFinding.Seen seen, TaskState state, string message, Step.Probe? portProbe,
+        DateTimeOffset now)
+    {
+        var (running, known) = (seen.Container, task.Status);
         var status = new TaskStatus
         {
             State = state,
             Timestamp = state == known.CurrentState ? known.Timestamp : task.NextTimestamp(now),
-            Message = state == TaskState.Running ? "started"
-                : isAwaited ? "waiting for the readiness probe"
-                : portProbe is null ? "waiting for the health check"
-                : "waiting for the task to listen on port "
-                    + string.Join(portProbe.OneIsEnough ? " or " : ", ", portProbe.Ports),
+            Message = message,
             Container = new ContainerStatus
             {
                 // A listing has less detail than an inspection, so keep the known values for missing fields.
@@ -217,7 +246,7 @@ public static class TaskStepper
             Suspension = known.Suspension,
             Restarts = known.Restarts,
             IsPrimary = task.IsPrimary,
-            OutOfMemoryAt = known.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // of a child process
+            OutOfMemoryAt = known.OutOfMemoryAt ?? (running.OutOfMemory ? now : null), // a child process was killed
             ImageVolumes = UncoveredVolumes.Of(task, seen),
             Ports = running.Ports.IsEmpty ? known.Ports : running.Ports,
         };
@@ -232,22 +261,14 @@ public static class TaskStepper
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
         status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
-        status = TaskTrial.Apply(task, status, now);
-        if (status.State != known.State || status.OutOfMemoryAt != known.OutOfMemoryAt || !task.IsKnownAs(status))
-            return new Step.Report(status);
-        if (portProbe is null)
-            return TaskTrial.Limit(task, PortDetector.Next(task, seen, now) ?? new Step.Wait(null), now);
-        var next = seen.ProbedAt!.Value + PauseAfter(task, now - StartOf(task, running));
-        return next > now
-            ? new Step.Wait(next) { IsWatching = true }
-            : portProbe;
+        return TaskTrial.Apply(task, status, now);
     }
 
     private static string ReadinessError(TaskRecord task, Step.Probe? probe)
     {
         if (task.Unready.Length > 0)
             return $"not ready: {task.Unready}";
-        return probe is not null && probe.At - StartOf(task, probe.Container) >= ListenLimit
+        return probe is not null && probe.At - StartOf(task, probe.Container) >= ListenTimeout
             ? $"not ready: the task does not listen on port {string.Join(", ", probe.Ports)}, or only on localhost"
             : "";
     }
@@ -256,51 +277,54 @@ public static class TaskStepper
     /// <returns>null when it may stop</returns>
     private static Step? LeaveRotation(TaskRecord task, DateTimeOffset now)
     {
-        var (current, why) = (task.Status, TaskEnd.UnhealthyReason(task));
+        var (current, reason) = (task.Status, TaskEnd.UnhealthyReason(task));
         if (task.Unhealthy || !LocalPorts.MayServe(task))
             return null;
-        if (current.Error != why)
-            return new Step.Report(current.WithError(why) with { IsPrimary = false, Timestamp = now });
+        if (current.Error != reason)
+            return new Step.Report(current.WithError(reason) with { IsPrimary = false, Timestamp = now });
         var end = current.Timestamp + RotationLimit;
         return now >= current.Timestamp && now < end ? new Step.Wait(end) : null;
     }
 
     /// <summary>
-    /// A running task receives connections, so it should listen first. Except in a trial or before a dump, the wait
-    /// is limited, and a health check or readiness probe replaces it.
+    /// A running task receives connections, so it should listen first. The wait is limited, and a health check or
+    /// readiness probe replaces it, except with a minimum ready time (a trial) or before a database dump is loaded.
     /// </summary>
     /// <returns>null when there is nothing to wait for</returns>
     private static Step.Probe? PortProbe(TaskRecord task, ContainerFinding.Seen seen, DateTimeOffset now)
     {
         var running = seen.Container;
         var age = now - StartOf(task, running);
-        if (seen.Answers || running.Pid == 0 || running.Health == ContainerHealth.Starting
-            || !task.IsStarting || age < TimeSpan.Zero || (HasReadyProbe(task) && !task.IsReady))
+        if (seen.Answers || running.Pid == 0 || running.Health == ContainerHealth.Starting)
+            return null;
+        if (!task.IsStarting || age < TimeSpan.Zero || (HasReadyProbe(task) && !task.IsReady))
             return null;
         if (task.Assignment.MustListen && !running.Exposed.IsEmpty)
             return new Step.Probe(running, running.Exposed, now) { OneIsEnough = true };
         if (!LocalPorts.HasOverlayAddress(task.Assignment))
             return null;
-        if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenLimit)
+        if (running.Health != ContainerHealth.None || HasReadyProbe(task) || age >= ListenTimeout)
         {
             ImmutableArray<uint> required =
                 task.Assignment.Trial is null ? [] : [.. PortDetector.ExpectedPorts(task, running).Distinct()];
             return required.IsEmpty ? null : new Step.Probe(running, required, now);
         }
-        ImmutableArray<uint> published =
-        [
-            .. task.Assignment.HostPorts.Concat(task.Assignment.IngressPorts)
-                .Where(port => port.Protocol == PortProtocol.Tcp)
-                .Select(port => port.Target)
-                .Concat(PortDetector.ExpectedPorts(task, running))
-                .Distinct(),
-        ];
+        var published = PublishedPorts(task, running);
         var ports = published.IsEmpty ? running.Exposed : published;
         var isServer = !published.IsEmpty || task.Assignment.ServiceLabels.ContainsKey(GatewayOptions.Domains.Label);
-        return ports.IsEmpty || (!isServer && age >= ServerLimit)
+        return ports.IsEmpty || (!isServer && age >= ExposedTimeout)
             ? null
             : new Step.Probe(running, ports, now) { OneIsEnough = published.IsEmpty };
     }
+
+    private static ImmutableArray<uint> PublishedPorts(TaskRecord task, ContainerObservation running) =>
+    [
+        .. task.Assignment.HostPorts.Concat(task.Assignment.IngressPorts)
+            .Where(port => port.Protocol == PortProtocol.Tcp)
+            .Select(port => port.Target)
+            .Concat(PortDetector.ExpectedPorts(task, running))
+            .Distinct(),
+    ];
 
     private static bool HasReadyProbe(TaskRecord task) =>
         ProbeOptions.DelaysReadiness(task.Assignment.ServiceLabels);
@@ -308,19 +332,18 @@ public static class TaskStepper
     private static DateTimeOffset StartOf(TaskRecord task, ContainerObservation running) =>
         running.StartedAt ?? task.Status.Timestamp;
 
-    /// <summary>Most programs listen soon. The pause grows for the others, but little if requests may be held.
-    /// </summary>
-    private static TimeSpan PauseAfter(TaskRecord task, TimeSpan age)
+    /// <summary>Most programs listen soon. The interval grows for the others, but little if requests wait.</summary>
+    private static TimeSpan IntervalAfter(TaskRecord task, TimeSpan age)
     {
         var ticks = age.Ticks / 10;
         return TimeSpan.FromTicks(ActivationOptions.ScalesToZero(task.Assignment.ServiceLabels)
-            ? Math.Clamp(ticks, ActivationPause.Ticks, FirstPause.Ticks)
-            : Math.Max(ticks, FirstPause.Ticks));
+            ? Math.Clamp(ticks, ActivationInterval.Ticks, PollInterval.Ticks)
+            : Math.Max(ticks, PollInterval.Ticks));
     }
 
     private static Step.Stop Stop(TaskRecord task) => new(task.ContainerId, task.Grace, Unhealthy: false);
 
-    private static Step Look(TaskRecord task) =>
+    private static Step Inspect(TaskRecord task) =>
         task.ContainerId.Length > 0 ? new Step.Inspect(task.ContainerId) : new Step.Locate();
 
     private static Step.Report Report(TaskRecord task, TaskState state, string message, DateTimeOffset now) =>
@@ -348,7 +371,7 @@ public abstract record Step
 
     public sealed record Start(string ContainerId) : Call;
 
-    /// <param name="Unhealthy">because of its health check, not because the managers want it</param>
+    /// <param name="Unhealthy">the stop is due to a failed health check, not to the desired state</param>
     /// <remarks>Stops all containers of a pod, as <see cref="Remove"/> deletes them all.</remarks>
     public sealed record Stop(string ContainerId, TimeSpan Grace, bool Unhealthy) : Call
     {
@@ -373,7 +396,7 @@ public abstract record Step
     /// <param name="OnlyUnserved">count only unaccepted or unread connections; others may stay idle forever</param>
     public sealed record Drain(ContainerObservation Container, DateTimeOffset At, bool OnlyUnserved) : Call
     {
-        /// <summary>The time for all other connections is over.</summary>
+        /// <summary>Only proxied requests count: the timeout for all other connections has expired.</summary>
         public bool OnlyProxied { get; init; }
 
         /// <summary>Requests through a proxy count, although their connections look idle.</summary>
@@ -415,7 +438,7 @@ public abstract record Step
     public sealed record Forget : Step;
 }
 
-/// <summary>What is known of a task's container at this moment.</summary>
+/// <summary>The last observation of a task's container: not inspected, absent, or seen.</summary>
 public abstract record ContainerFinding
 {
     private ContainerFinding()
@@ -431,7 +454,7 @@ public abstract record ContainerFinding
     /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>
     public ImmutableArray<ContainerObservation>? Members { get; init; }
 
-    /// <summary>The main container or another one of the pod.</summary>
+    /// <summary>The main container or another container of the pod is running.</summary>
     public bool AnyRuns => this is Seen { Container.State: ContainerState.Running }
         || (Members is { } members && members.Any(member => member.State == ContainerState.Running));
 

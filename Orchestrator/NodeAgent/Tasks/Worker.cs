@@ -15,7 +15,7 @@ internal sealed partial class Worker : IDisposable
 
     private static readonly TimeSpan ShutdownPoll = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan ReceiptLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReceiptTimeout = TimeSpan.FromSeconds(5);
 
     private readonly AgentContext _agent;
     private readonly StatusOutbox _outbox;
@@ -68,10 +68,10 @@ internal sealed partial class Worker : IDisposable
     /// <summary>The caller has already checked the set's version.</summary>
     public void Apply(AssignmentSet set)
     {
-        foreach (var wanted in set.Put)
+        foreach (var assigned in set.Put)
         {
-            var task = _runners.Assign(wanted);
-            if (task.NeedsReport(wanted.Known, set.Complete))
+            var task = _runners.Assign(assigned);
+            if (task.NeedsReport(assigned.Known, set.Complete))
                 _outbox.Put(task.TaskId, task.Status);
         }
         foreach (var task in set.Complete ? NotIn(set) : set.Removed)
@@ -142,9 +142,9 @@ internal sealed partial class Worker : IDisposable
             Drop(runner.TaskId);
         try
         {
-            while (await _directory.ListAsync(ct) is { Count: > 0 } left)
+            while (await _directory.ListAsync(ct) is { Count: > 0 } remaining)
             {
-                Compare(left);
+                Reconcile(remaining);
                 await _runners.WhenEmptyAsync(ct);
             }
             await _runners.WhenEmptyAsync(ct);
@@ -157,7 +157,7 @@ internal sealed partial class Worker : IDisposable
         }
     }
 
-    /// <summary>Stops every task within its grace period, and completes when the managers know of that.</summary>
+    /// <summary>Stops every task within its grace period, and waits for the managers to acknowledge that.</summary>
     public async Task EndWithHostAsync(CancellationToken ct)
     {
         while (true)
@@ -171,7 +171,7 @@ internal sealed partial class Worker : IDisposable
             await Task.Delay(ShutdownPoll, _agent.Clock, ct);
         }
         for (var start = _agent.Clock.GetTimestamp();
-            !_outbox.IsEmpty && _agent.Clock.GetElapsedTime(start) < ReceiptLimit;)
+            !_outbox.IsEmpty && _agent.Clock.GetElapsedTime(start) < ReceiptTimeout;)
             await Task.Delay(ShutdownPoll, _agent.Clock, ct);
     }
 
@@ -190,8 +190,8 @@ internal sealed partial class Worker : IDisposable
 
     private IEnumerable<TaskId> NotIn(AssignmentSet complete)
     {
-        var wanted = complete.Put.Select(task => task.TaskId).ToHashSet();
-        return _runners.All().Select(runner => runner.TaskId).Where(task => !wanted.Contains(task));
+        var assigned = complete.Put.Select(task => task.TaskId).ToHashSet();
+        return _runners.All().Select(runner => runner.TaskId).Where(task => !assigned.Contains(task));
     }
 
     private void Drop(TaskId task)
@@ -239,7 +239,7 @@ internal sealed partial class Worker : IDisposable
             {
                 // Read first: only then has the comparison given every remaining container a runner.
                 var isSynced = Volatile.Read(ref _isSynced);
-                Compare(await _directory.ListAsync(ct));
+                Reconcile(await _directory.ListAsync(ct));
                 if (isSynced)
                     await _runners.Scratch.KeepOnlyAsync(task => _runners.Find(task) is not null, ct);
             }
@@ -253,20 +253,18 @@ internal sealed partial class Worker : IDisposable
     }
 
     /// <summary>A listing may be older than a runner's state, so a difference only triggers an inspection.</summary>
-    private void Compare(IReadOnlyList<ContainerObservation> listed)
+    private void Reconcile(IReadOnlyList<ContainerObservation> listed)
     {
         var containers = listed.ToLookup(container => container.TaskId);
         var duplicates = ImmutableArray.CreateBuilder<TaskCopy>();
         foreach (var runner in _runners.All())
         {
             var (task, seen) = runner.View;
-            var others = containers[runner.TaskId]
+            var byOwnership = containers[runner.TaskId]
                 .ToLookup(container => task.IsOwn(container) || task.HasMember(container));
-            if (task.IsPod
-                ? !task.Status.State.IsTerminal() || others[true].Any(own => own.State == ContainerState.Running)
-                : seen.DiffersFrom(others[true].FirstOrDefault()))
+            if (NeedsInspection(task, seen, byOwnership[true]))
                 runner.Hint();
-            duplicates.AddRange(others[false].Where(container => container.State == ContainerState.Running)
+            duplicates.AddRange(byOwnership[false].Where(container => container.State == ContainerState.Running)
                 .Select(container => new TaskCopy(task, container.ContainerId)));
         }
         _duplicates.Take(duplicates.DrainToImmutable());
@@ -277,6 +275,13 @@ internal sealed partial class Worker : IDisposable
             LogLeftover(container.ContainerId, container.TaskId.Value);
             _runners.CleanUp(container, isPod: containers[container.TaskId].Any(other => other.Member.Length > 0));
         }
+    }
+
+    private static bool NeedsInspection(TaskRecord task, ContainerFinding seen, IEnumerable<ContainerObservation> own)
+    {
+        if (!task.IsPod)
+            return seen.DiffersFrom(own.FirstOrDefault());
+        return !task.Status.State.IsTerminal() || own.Any(container => container.State == ContainerState.Running);
     }
 
     [LoggerMessage(Level = LogLevel.Information,

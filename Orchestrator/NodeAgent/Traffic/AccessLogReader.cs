@@ -2,7 +2,10 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.NodeAgent.Traffic;
 
-/// <summary>Searches and follows this node's access log, with one batch in memory at a time.</summary>
+/// <summary>
+/// Searches and follows this node's access log, with one batch in memory at a time. Rotation renames each file to the
+/// next generation; generation 0 is the newest.
+/// </summary>
 public sealed class AccessLogReader(string directory, TimeProvider time)
 {
     private const int BatchSize = 32;
@@ -17,16 +20,12 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
         {
             for (var generation = 0; generation < AccessLogFiles.Names.Length; generation++)
                 Add(files, AccessLogFile.Open(directory, generation));
-            foreach (var entries in Past(files, request, ct).Chunk(BatchSize))
+            foreach (var entries in ReadHistory(files, request, ct).Chunk(BatchSize))
                 yield return new AccessLogBatch { Entries = [.. entries] };
             yield return new AccessLogBatch { IsCaughtUp = true };
             while (request.Follow)
             {
-                while (files.Count > 1)
-                {
-                    files[^1].Dispose();
-                    files.RemoveAt(files.Count - 1);
-                }
+                CloseOlder(files);
                 // The successor is opened first, so that no line is added to the current file after its last read.
                 var current = files.FirstOrDefault();
                 var isDeleted = current?.Generation < 0;
@@ -51,7 +50,16 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
         }
     }
 
-    /// <summary>A rotation between two openings presents the same file under its next name.</summary>
+    private static void CloseOlder(List<AccessLogFile> files)
+    {
+        while (files.Count > 1)
+        {
+            files[^1].Dispose();
+            files.RemoveAt(files.Count - 1);
+        }
+    }
+
+    /// <summary>Skips duplicates: a rotation between two opens presents the same file under its next name.</summary>
     private static void Add(List<AccessLogFile> files, AccessLogFile? file)
     {
         if (file is null || files.Exists(known => known.Generation == file.Generation))
@@ -60,8 +68,8 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
             files.Add(file);
     }
 
-    /// <summary>Leaves the newest file at the end of its last complete line.</summary>
-    private static IEnumerable<AccessLogEntry> Past(
+    /// <summary>The matching entries so far, oldest first. Leaves the newest file after its last whole line.</summary>
+    private static IEnumerable<AccessLogEntry> ReadHistory(
         List<AccessLogFile> files, AccessLogStreamRequest request, CancellationToken ct)
     {
         var (parts, found) = (new Stack<(AccessLogFile File, long End)>(), 0);
@@ -89,9 +97,9 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
         {
             if (AccessLogFile.Open(directory, next) is not { } file)
                 continue;
+            var isUnrotated = (current?.Generation ?? -1) == generation && file.Generation == next;
             // A missing name in between is either a rotation in progress or a file that was removed by hand.
-            if ((current?.Generation ?? -1) == generation && file.Generation == next
-                && (next == generation - 1 || generation < 0 || IsSettled(file)))
+            if (isUnrotated && (next == generation - 1 || generation < 0 || IsFarFromRotation(file)))
                 return file;
             file.Dispose();
             break;
@@ -100,5 +108,5 @@ public sealed class AccessLogReader(string directory, TimeProvider time)
     }
 
     /// <summary>A full file is about to be renamed.</summary>
-    private static bool IsSettled(AccessLogFile file) => file.Length < AccessLogFiles.MaxBytes / 2;
+    private static bool IsFarFromRotation(AccessLogFile file) => file.Length < AccessLogFiles.MaxBytes / 2;
 }

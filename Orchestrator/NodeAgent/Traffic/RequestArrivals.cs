@@ -19,12 +19,11 @@ internal sealed class RequestArrivals
         var rows = reports.SelectMany(report => report.Load?.Services ?? [], (proxy, load) => (proxy.Instance, load))
             .ToArray();
         // A proxy that the last reading lacks may be new, or may have counted for days and failed to respond once.
-        var isKnown = (reports.IsEmpty || seconds > 0) && rows.All(row => _instances.Contains(row.Instance))
-            && reports.All(report => report.Load is not null || report.IsDraining)
-            && _serving.All(instance => reports.Any(report => report.Instance == instance));
+        var hasBaseline = (reports.IsEmpty || seconds > 0) && rows.All(row => _instances.Contains(row.Instance));
+        var isKnown = hasBaseline && IsComplete(reports);
         _admitted = rows.ToDictionary(row => (row.Instance, row.load.Service), row => row.load.Admitted);
-        _instances = [.. reports.Select(one => one.Instance)];
-        (_readAt, _serving) = (now, [.. reports.Where(one => !one.IsDraining).Select(one => one.Instance)]);
+        _instances = [.. reports.Select(proxy => proxy.Instance)];
+        (_readAt, _serving) = (now, [.. reports.Where(proxy => !proxy.IsDraining).Select(proxy => proxy.Instance)]);
         if (!isKnown)
             return null;
         ImmutableArray<RequestSample> samples =
@@ -40,9 +39,15 @@ internal sealed class RequestArrivals
         return samples.Length <= UsageReport.MaxRows ? samples : null;
 
         // A counter that has fallen has restarted at zero.
-        long Increase(string proxy, ServiceLoad load) =>
-            before.GetValueOrDefault((proxy, load.Service)) is var earlier && earlier <= load.Admitted
-                ? load.Admitted - earlier
-                : load.Admitted;
+        long Increase(string proxy, ServiceLoad load)
+        {
+            var earlier = before.GetValueOrDefault((proxy, load.Service));
+            return earlier <= load.Admitted ? load.Admitted - earlier : load.Admitted;
+        }
     }
+
+    /// <summary>Every proxy that is not draining reports its load, and no serving proxy has disappeared.</summary>
+    private bool IsComplete(ImmutableArray<ProxyReport> reports) =>
+        reports.All(report => report.Load is not null || report.IsDraining)
+        && _serving.All(instance => reports.Any(report => report.Instance == instance));
 }

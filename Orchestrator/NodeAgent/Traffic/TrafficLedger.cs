@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// a proxy serves between the last reading and its exit are lost. Not thread-safe.
 /// </summary>
 /// <param name="skipsFirst">
-/// Proxies predate this ledger. Prometheus would read their old counts as an increase after the daemon's restart.
+/// set if proxies predate this object: Prometheus would read their old counts as an increase after a daemon restart
 /// </param>
 internal sealed class TrafficLedger(bool skipsFirst)
 {
@@ -14,7 +14,7 @@ internal sealed class TrafficLedger(bool skipsFirst)
     /// <summary>Readings within this time share an interval, which bounds the number of intervals.</summary>
     private static readonly TimeSpan Resolution = TimeSpan.FromSeconds(5);
 
-    /// <summary>For exited proxies, which may only have missed a reading, and for idle rows.</summary>
+    /// <summary>How long idle rows are kept, and proxies that are missing but may only have missed a reading.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, Stamped<ProxyReport>> _proxies = new(StringComparer.Ordinal);
@@ -141,10 +141,7 @@ internal sealed class TrafficLedger(bool skipsFirst)
             if (_byId[row.Service].FirstOrDefault() is not { } service)
                 return null;
             var isGateway = row.Caller == RequestCounters.GatewayCaller;
-            var name = isGateway ? row.Caller
-                : _callers[row.Caller].FirstOrDefault() is not { } caller ? RequestCounters.UnknownCaller
-                : caller.Namespace == service.Namespace ? caller.Name
-                : FullName(caller.Namespace, caller.Name);
+            var name = isGateway ? row.Caller : CallerName(row.Caller, service);
             return new TrafficSeries(service.Namespace, service.Name, name, isGateway);
         }
 
@@ -152,6 +149,13 @@ internal sealed class TrafficLedger(bool skipsFirst)
             && (series.IsGateway || _known.Contains(series.Caller)
                 || _known.Contains(FullName(series.Namespace, series.Caller)));
 
-        private static string FullName(string space, string name) => $"{Namespaces.FromStored(space)}/{name}";
+        private string CallerName(string callerId, ProxyService service)
+        {
+            if (_callers[callerId].FirstOrDefault() is not { } caller)
+                return RequestCounters.UnknownCaller;
+            return caller.Namespace == service.Namespace ? caller.Name : FullName(caller.Namespace, caller.Name);
+        }
+
+        private static string FullName(string ns, string name) => $"{Namespaces.FromStored(ns)}/{name}";
     }
 }

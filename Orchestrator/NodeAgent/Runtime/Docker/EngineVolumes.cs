@@ -40,13 +40,16 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         }
     }
 
-    /// <summary>The engine would silently create a missing volume, empty.</summary>
+    /// <summary>Checks that the task's volumes exist: the engine would silently create a missing one, empty.</summary>
     /// <exception cref="RuntimeException">NotYet: a volume with the task's data is missing</exception>
     public async Task RequireAsync(RuntimeTask task, CancellationToken ct)
     {
         foreach (var volume in task.RequiredVolumes)
-            if (await FindAsync(volume.EngineName, ct) is var found && !volume.Matches(found))
+        {
+            var found = await FindAsync(volume.EngineName, ct);
+            if (!volume.Matches(found))
                 throw new RuntimeException(RuntimeFailure.NotYet, MissingText(volume, task.NodeId, found));
+        }
     }
 
     internal static string MissingText(VolumeReference volume, NodeId node, EngineVolume? found)
@@ -65,10 +68,13 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     public async Task ReportIgnoredOptionsAsync(RuntimeTask task, CancellationToken ct)
     {
         foreach (var mount in task.Container.Mounts)
-            if (mount is { Source.Length: > 0, Volume.Driver: { } driver }
-                && VolumeDrivers.Fingerprint(driver) is var wanted and not 0
-                && await FindAsync(mount.Source, ct) is { } found && found.Fingerprint != wanted)
+        {
+            if (mount is not { Source.Length: > 0, Volume.Driver: { } driver })
+                continue;
+            var desired = VolumeDrivers.Fingerprint(driver);
+            if (desired != 0 && await FindAsync(mount.Source, ct) is { } found && found.Fingerprint != desired)
                 task.Notify(VolumeDrivers.OptionsIgnored(EngineNames.Plain(mount.Source), "on this node"));
+        }
     }
 
     /// <inheritdoc cref="IVolumeRuntime.LocateVolumeAsync"/>

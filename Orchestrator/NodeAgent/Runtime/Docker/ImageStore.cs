@@ -6,11 +6,12 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <inheritdoc cref="IImageStore"/>
+/// <remarks>A pushed image came from a client, not from a registry. A peer copy replaces a failed pull.</remarks>
 /// <param name="ledgerPath">the file that records the images</param>
 public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
-    private const int MaxExamined = 500;
+    private const int MaxInspected = 500;
 
     private const string SystemContainerd = "/var/lib/containerd";
 
@@ -19,10 +20,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     private readonly ImageCalls _engine = new(client, time);
     private readonly ImagePins _pins = new(client);
     private readonly SavedImages _archives = new(new(client, time), $"{ledgerPath}.archives");
-    private readonly ImageLedger _ledger = new(ledgerPath, log);
+    private readonly ImageLedger _records = new(ledgerPath, log);
     private readonly ConcurrentDictionary<string, (long Time, string Reason)> _rejections = new(StringComparer.Ordinal);
 
-    /// <summary>How to record the images that arrived but could not be inspected, by name.</summary>
+    /// <summary>By name: callbacks that record the images that arrived but could not be inspected.</summary>
     private readonly ConcurrentDictionary<string, Action<ImageInspectResponse>> _unrecorded =
         new(StringComparer.Ordinal);
 
@@ -33,7 +34,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     public ImmutableArray<PushedImage> Pushed =>
     [
-        .. _ledger.Entries.Where(entry => entry.Pushed.Length > 0).OrderByDescending(entry => entry.ArrivedAt)
+        .. _records.Entries.Where(entry => entry.Pushed.Length > 0).OrderByDescending(entry => entry.ArrivedAt)
             .Select(entry => new PushedImage(
                 entry.Pushed, entry.TaggedAt, entry.Size,
                 new Core.Model.Platform { Os = entry.Os, Architecture = entry.Architecture })
@@ -46,8 +47,8 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     public Action Changed
     {
-        get => _ledger.Changed;
-        set => Requests.Changed = _ledger.Changed = value;
+        get => _records.Changed;
+        set => Requests.Changed = _records.Changed = value;
     }
 
     public IEnumerable<PeerImage> Requested => Requests.Images;
@@ -63,7 +64,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var present = 0;
         var images = (await TryAsync(_engine.ListAsync(ct)) ?? [])
             .Where(listed => PrivateImages.MayReuse(image, [.. listed.RepoTags ?? [], .. listed.RepoDigests ?? []]));
-        foreach (var listed in images.OrderByDescending(one => one.Created).Take(MaxExamined))
+        foreach (var listed in images.OrderByDescending(candidate => candidate.Created).Take(MaxInspected))
         {
             // An engine reuses a layer only on top of the same lower layers.
             var others = (await TryAsync(_engine.FindAsync(listed.ID, ct)))?.RootFS?.Layers ?? [];
@@ -83,30 +84,20 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var (pushed, name) = (Parse(image), PushedReference.InEngine(image));
         var header = await ImageTransfer.BeginAsync(transfer, ct);
         if (header.Config.Digest != pushed.Digest)
-            throw Refused($"the data that was sent is not the image {image}");
-        using var turn = await _repositories.EnterAsync(RepositoryOf(name), ct);
-        List<LayerBlob>? blobs;
-        if (await FindContentAsync(pushed, ct) is { } same)
-        {
-            blobs = _ledger.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
-            await _engine.TagAsync(same.ID, name, ct);
-        }
-        else
-        {
-            header = header with { VerifiesLayers = PrivateImages.OwnerOf(image) is not null };
-            (var isLoaded, blobs) = await LoadAsync(header, transfer, name, hasRoom, ct);
-            if (!isLoaded)
-                return false;
-        }
+            throw Rejected($"the data that was sent is not the image {image}");
+        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
+        var (isStored, blobs) = await StorePushedAsync(header, transfer, image, pushed, name, hasRoom, ct);
+        if (!isStored)
+            return false;
         try
         {
-            var stored = await _engine.FindAsync(name, ct) ?? throw Refused("the engine did not store the image");
+            var stored = await _engine.FindAsync(name, ct) ?? throw Rejected("the engine did not store the image");
             await RecordAsync(EntryOf(stored) with { TaggedAt = request.TaggedAt, Signature = request.Signature }, ct);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
         {
             // The push has failed, so this version does not take the tag.
-            _unrecorded[name] = stored => _ledger.Update(all =>
+            _unrecorded[name] = stored => _records.Update(all =>
                 all.Any(entry => entry.Name == name) ? all : all.Add(EntryOf(stored)));
             throw;
         }
@@ -126,14 +117,14 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     {
         var name = PushedReference.InEngine(request.Image);
         var stored = await FindOrForgetAsync(name, ct) ?? await FindPeerCopyAsync(request.PeerTag, ct)
-            ?? throw Refused("the image was removed from the engine");
+            ?? throw Rejected("the image was removed from the engine");
         reserve(stored.Size);
         var isPushed = request.PeerTag.Length == 0;
         await _engine.SaveAsync(isPushed ? name : stored.ID, scratch, ct);
         var saved = ImageArchive.Read(scratch).FirstOrDefault(found => isPushed
             ? found.Config.Digest == Parse(request.Image).Digest
             : found.Config.Layers.SequenceEqual(stored.RootFS?.Layers ?? []))
-            ?? throw Refused($"the engine's tag {name} refers to another image");
+            ?? throw Rejected($"the engine's tag {name} refers to another image");
         return new ImageExport(saved.Config.Layers, omitted => ImageTransfer.Encode(scratch, saved, omitted));
     }
 
@@ -151,10 +142,10 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     public async Task UntagAsync(string tag, CancellationToken ct)
     {
-        using var turn = await _repositories.EnterAsync(RepositoryOf(tag), ct);
+        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(tag), ct);
         if (await _engine.FindAsync(tag, ct) is { } tagged && OwnsTag(tag, tagged.ID))
             await _engine.RemoveAsync(tag, ct);
-        _ledger.Update(all =>
+        _records.Update(all =>
             all.Select(entry => entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry));
     }
 
@@ -164,7 +155,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var (removed, errors) = (new List<string>(), new List<string>());
         var listed = await ReconcileAsync(_engine.ListAsync, ct);
         var used = await _engine.ListUsedAsync(ct);
-        foreach (var unused in UnusedImages.Find(_ledger.Entries, listed, [.. needed, .. used]))
+        foreach (var unused in UnusedImages.Find(_records.Entries, listed, [.. needed, .. used]))
         {
             if (unused.Entries.Any(entry => time.GetUtcNow() - entry.ArrivedAt < minAge)
                 || !shouldRemove(unused.Entries.Any(entry => entry.Pushed.Length > 0)))
@@ -185,14 +176,14 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     public async Task RefreshAsync(CancellationToken ct)
     {
         await ReconcileAsync(_engine.ListAsync, ct);
-        foreach (var archived in _ledger.Entries.Where(_archives.Has))
+        foreach (var archived in _records.Entries.Where(_archives.Has))
             await FindOrForgetAsync(archived.Name, ct);
     }
 
     public Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasRoom, CancellationToken ct)
     {
         var names = images.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
-        return _archives.KeepAsync(_ledger.Entries.Where(entry => names.Contains(entry.Name)), hasRoom, ct);
+        return _archives.KeepAsync(_records.Entries.Where(entry => names.Contains(entry.Name)), hasRoom, ct);
     }
 
     public Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct)
@@ -200,7 +191,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var names = needed.Where(PushedReference.IsPushed).Select(PushedReference.InEngine)
             .ToHashSet(StringComparer.Ordinal);
         return _pins.KeepAsync(
-            () => _ledger.Entries.Where(entry => names.Contains(entry.Name)).Select(entry => entry.Id), ct);
+            () => _records.Entries.Where(entry => names.Contains(entry.Name)).Select(entry => entry.Id), ct);
     }
 
     internal void NoteEngine(SystemInfoResponse info)
@@ -213,17 +204,17 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         Directories = [.. directories.Where(path => path.Length > 0)];
     }
 
-    /// <summary>Lists the engine's images, and forgets those that somebody else has removed.</summary>
+    /// <summary>Lists the engine's images, and forgets those that were removed externally.</summary>
     internal async Task<IList<ImagesListResponse>> ReconcileAsync(
         Func<CancellationToken, Task<IList<ImagesListResponse>>> list, CancellationToken ct)
     {
-        await RecordLateAsync(ct);
+        await RecordPendingAsync(ct);
         // Later entries may be newer than the list. Loading an archive would take too long here.
-        var before = _ledger.Entries.RemoveAll(_archives.Has);
+        var before = _records.Entries.RemoveAll(_archives.Has);
         var listed = await list(ct);
         var present = listed.SelectMany(image => (image.RepoTags ?? []).Append(image.ID))
             .ToHashSet(StringComparer.Ordinal);
-        _ledger.Forget(before.Where(entry => !present.Contains(entry.Id)));
+        _records.Forget(before.Where(entry => !present.Contains(entry.Id)));
         var untagged = before.Where(entry => entry.Pushed.Length > 0 && !present.Contains(entry.Name));
         foreach (var name in untagged.Select(entry => entry.Name).Distinct())
             await FindOrForgetAsync(name, ct);
@@ -237,7 +228,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         if (await FindOrForgetAsync(name, ct) is not null)
             return;
         if (_rejections.TryGetValue(name, out var last) && time.GetElapsedTime(last.Time) <= RejectionLifetime)
-            throw Refused($"No such image: {image}: it is not on this node, and {last.Reason}");
+            throw Rejected($"No such image: {image}: it is not on this node, and {last.Reason}");
         throw new RuntimeException(RuntimeFailure.NotYet, "waiting for a copy of the pushed image from another node");
     }
 
@@ -247,14 +238,15 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     {
         var name = PushedReference.InEngine(image);
         var previous = (await _engine.FindAsync(name, ct))?.ID;
-        if ((previous is not null && !_ledger.Entries.Any(entry => entry.Id == previous && entry.Name == name))
-            || await TryAsync(_engine.ListAsync(ct)) is not { } images)
+        var belongsToHost =
+            previous is not null && !_records.Entries.Any(entry => entry.Id == previous && entry.Name == name);
+        if (belongsToHost || await TryAsync(_engine.ListAsync(ct)) is not { } images)
             return await pull();
         var before = images.Select(listed => listed.ID).ToHashSet(StringComparer.Ordinal);
-        var refusal = await pull();
+        var error = await pull();
         try
         {
-            if (refusal.Length == 0 && await _engine.FindAsync(name, ct) is { } pulled)
+            if (error.Length == 0 && await _engine.FindAsync(name, ct) is { } pulled)
                 Record(pulled);
         }
         catch (Exception e) when (e is RuntimeException or OperationCanceledException)
@@ -262,9 +254,9 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             _unrecorded[name] = Record;
             throw;
         }
-        return refusal;
+        return error;
 
-        void Record(ImageInspectResponse pulled) => _ledger.Update(all =>
+        void Record(ImageInspectResponse pulled) => _records.Update(all =>
             pulled.ID == previous || (before.Contains(pulled.ID) && !all.Any(entry => IsPulled(entry, pulled.ID)))
                 ? all
                 : all.RemoveAll(entry => IsPulled(entry, pulled.ID) && entry.Name == name)
@@ -273,29 +265,44 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     /// <summary>The tag alone proves nothing, because a deployer can push an image of that name.</summary>
     internal async Task<ImageInspectResponse?> FindPeerCopyAsync(string tag, CancellationToken ct) =>
-        _ledger.Entries.FindLast(entry => entry.Name == tag && entry.CopyOf is not null) is { } copy
+        _records.Entries.FindLast(entry => entry.Name == tag && entry.CopyOf is not null) is { } copy
         && await _engine.FindAsync(tag, ct) is { } found && found.ID == copy.Id
             ? found
             : null;
+
+    /// <summary>Tags an existing image with the same content, or else loads the transfer.</summary>
+    private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> StorePushedAsync(
+        ImageTransfer header, Stream transfer, string image, ImageName pushed, string name, Func<long, bool> hasRoom,
+        CancellationToken ct)
+    {
+        if (await FindContentAsync(pushed, ct) is not { } same)
+        {
+            header = header with { VerifiesLayers = PrivateImages.OwnerOf(image) is not null };
+            return await LoadAsync(header, transfer, name, hasRoom, ct);
+        }
+        var blobs = _records.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
+        await _engine.TagAsync(same.ID, name, ct);
+        return (true, blobs);
+    }
 
     private async Task<bool> ImportFromPeerAsync(
         ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct)
     {
         var tag = request.PeerTag;
         var header = await ImageTransfer.BeginAsync(transfer, ct);
-        using var turn = await _repositories.EnterAsync(RepositoryOf(tag), ct);
+        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(tag), ct);
         var (isLoaded, blobs) = await LoadAsync(header, transfer, tag, hasRoom, ct);
         if (!isLoaded)
             return false;
-        var stored = await _engine.FindAsync(tag, ct) ?? throw Refused("the engine did not store the image");
+        var stored = await _engine.FindAsync(tag, ct) ?? throw Rejected("the engine did not store the image");
         var added = new LedgerEntry(
             tag, stored.ID, time.GetUtcNow(), Blobs: blobs, CopyOf: PushedReference.InEngine(request.Image));
-        _ledger.Update(all => all.RemoveAll(entry => entry.Name == tag && entry.Id == stored.ID).Add(added));
+        _records.Update(all => all.RemoveAll(entry => entry.Name == tag && entry.Id == stored.ID).Add(added));
         Requests.Complete(tag, "");
         return true;
     }
 
-    /// <returns>not loaded if the sender has to send all layers</returns>
+    /// <returns>IsLoaded is false if the sender has to resend the image with all layers</returns>
     private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> LoadAsync(
         ImageTransfer header, Stream transfer, string name, Func<long, bool> hasRoom, CancellationToken ct)
     {
@@ -308,14 +315,14 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         var stored = await FindBlobsAsync(name, omitted, ct);
         // If a blob is unknown, the engine gets Docker's format and refuses it, and the sender sends all layers.
         var blobs = _usesContainerd && stored.Count == omitted.Length ? stored : null;
-        var refusal = await _engine.LoadAsync(header, transfer, name, blobs, hasRoom, ct);
-        if (refusal.Length == 0)
+        var error = await _engine.LoadAsync(header, transfer, name, blobs, hasRoom, ct);
+        if (error.Length == 0)
             return (true, blobs);
         await _engine.RemoveAsync(name, ct);
-        return omitted.IsEmpty ? throw Refused($"the engine refused the image: {refusal}") : (false, null);
+        return omitted.IsEmpty ? throw Rejected($"the engine refused the image: {error}") : (false, null);
     }
 
-    private async Task RecordLateAsync(CancellationToken ct)
+    private async Task RecordPendingAsync(CancellationToken ct)
     {
         foreach (var pending in _unrecorded)
         {
@@ -327,18 +334,18 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             }
             catch (RuntimeException)
             {
-                // The next listing tries again.
+                // The next listing retries.
             }
         }
     }
 
-    /// <summary>The plain tag follows the latest push, unless the host uses that tag for an image of its own.</summary>
+    /// <summary>The user's tag moves to the latest push, unless the host uses it for an image of its own.</summary>
     private async Task RecordAsync(LedgerEntry added, CancellationToken ct)
     {
         var tag = added.Tag;
-        var known = _ledger.Entries.Find(entry => entry.Pushed == added.Pushed);
+        var known = _records.Entries.Find(entry => entry.Pushed == added.Pushed);
         var takesTag = added.TaggedAt > 0
-            && !_ledger.Entries.Any(entry => entry.Tag == tag && entry.TaggedAt > added.TaggedAt);
+            && !_records.Entries.Any(entry => entry.Tag == tag && entry.TaggedAt > added.TaggedAt);
         var ownsTag = takesTag && (await _engine.FindAsync(tag, ct) is not { } tagged || OwnsTag(tag, tagged.ID));
         if (ownsTag)
             await _engine.TagAsync(added.Id, tag, ct);
@@ -348,15 +355,15 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
             {
                 TaggedAt = known?.TaggedAt ?? 0, Signature = known?.Signature ?? "", OwnsTag = known?.OwnsTag ?? false,
             };
-        _ledger.Update(all => all.Where(entry => entry.Pushed != added.Pushed)
+        _records.Update(all => all.Where(entry => entry.Pushed != added.Pushed)
             .Select(entry => takesTag && entry.Tag == tag ? entry with { TaggedAt = 0, OwnsTag = false } : entry)
             .Append(added));
     }
 
     private async Task<bool> TryRemoveAsync(UnusedImage unused, CancellationToken ct)
     {
-        using var turn = await _repositories.EnterAsync(RepositoryOf(unused.Entries[0].Name), ct);
-        if (!_ledger.Entries.Where(entry => entry.Name == unused.Entries[0].Name && entry.Id == unused.Entries[0].Id)
+        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(unused.Entries[0].Name), ct);
+        if (!_records.Entries.Where(entry => entry.Name == unused.Entries[0].Name && entry.Id == unused.Entries[0].Id)
             .SequenceEqual(unused.Entries))
             return false; // pushed again in the meantime
         if (unused.Entries[0].Pushed.Length > 0)
@@ -369,30 +376,30 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         {
             foreach (var name in unused.Names)
                 await _engine.RemoveAsync(name, ct);
-            _ledger.Forget(unused.Entries);
+            _records.Forget(unused.Entries);
         }
     }
 
     /// <summary>Forgets a missing image, so that the managers learn that this node lacks it.</summary>
     private async Task<ImageInspectResponse?> FindOrForgetAsync(string name, CancellationToken ct)
     {
-        var before = _ledger.Entries;
+        var before = _records.Entries;
         if (await _engine.FindAsync(name, ct) is { } found)
             return found;
         if (await RestoreNameAsync(name, ct) is { } restored)
             return restored;
-        _ledger.Forget(before.Where(entry => entry.Name == name));
+        _records.Forget(before.Where(entry => entry.Name == name));
         return null;
     }
 
     /// <summary>A prune removes all but one of the names of a pinned image, or the pin and the image.</summary>
     private async Task<ImageInspectResponse?> RestoreNameAsync(string name, CancellationToken ct)
     {
-        using var turn = await _repositories.EnterAsync(RepositoryOf(name), ct);
-        if (_ledger.Entries.FindLast(entry => entry.Name == name && entry.Pushed.Length > 0) is not { } known)
+        using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
+        if (_records.Entries.FindLast(entry => entry.Name == name && entry.Pushed.Length > 0) is not { } known)
             return null;
-        var isKept = await _pins.IsPinnedAsync(known.Id, ct) || await _archives.TryLoadAsync(known, ct);
-        if (!isKept || await _engine.FindAsync(known.Id, ct) is null)
+        var isRestorable = await _pins.IsPinnedAsync(known.Id, ct) || await _archives.TryLoadAsync(known, ct);
+        if (!isRestorable || await _engine.FindAsync(known.Id, ct) is null)
             return null;
         await _engine.TagAsync(known.Id, name, ct);
         return await _engine.FindAsync(name, ct);
@@ -401,7 +408,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     /// <summary>Finds the image under any name that it was pushed with.</summary>
     private async Task<ImageInspectResponse?> FindContentAsync(ImageName pushed, CancellationToken ct)
     {
-        foreach (var entry in _ledger.Entries)
+        foreach (var entry in _records.Entries)
             if (entry.Pushed.EndsWith(pushed.Digest, StringComparison.Ordinal)
                 && PrivateImages.MayReuse(pushed.Text, entry.Name)
                 && await _engine.FindAsync(entry.Name, ct) is { } found && found.ID == entry.Id)
@@ -412,7 +419,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     /// <summary>The blobs of the longest prefix of the layers that a pushed image in the engine still holds.</summary>
     private async Task<List<LayerBlob>> FindBlobsAsync(string image, IEnumerable<string> layers, CancellationToken ct)
     {
-        var candidates = _ledger.Entries.Where(entry => PrivateImages.MayReuse(image, entry.Name))
+        var candidates = _records.Entries.Where(entry => PrivateImages.MayReuse(image, entry.Name))
             .Select(entry => (Entry: entry, Blobs: entry.SharedBlobs(layers)))
             .Where(found => found.Blobs.Count > 0).OrderByDescending(found => found.Blobs.Count);
         foreach (var (entry, blobs) in candidates)
@@ -435,7 +442,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
     }
 
     private bool OwnsTag(string tag, string id) =>
-        _ledger.Entries.Any(entry => entry.OwnsTag && entry.Tag == tag && entry.Id == id);
+        _records.Entries.Any(entry => entry.OwnsTag && entry.Tag == tag && entry.Id == id);
 
     private static bool IsPulled(LedgerEntry entry, string id) => entry.Pushed.Length == 0 && entry.Id == id;
 
@@ -445,7 +452,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
 
     private static ImageName Parse(string image) => PushedReference.TryParse(image, out var name)
         ? name
-        : throw Refused($"{image} is not the reference of a pushed image");
+        : throw Rejected($"{image} is not the reference of a pushed image");
 
-    private static RuntimeException Refused(string message) => new(RuntimeFailure.Rejected, message);
+    private static RuntimeException Rejected(string message) => new(RuntimeFailure.Rejected, message);
 }

@@ -3,7 +3,8 @@ using System.Collections.Concurrent;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Requests a copy when a pull fails or stalls. The first to succeed cancels the other, so a slow pull loses nothing.
+/// Requests a copy of an image from another node when its pull fails or stalls. The first to succeed cancels the other,
+/// so a slow pull loses nothing. A failed attempt is retried while the other one is still running.
 /// </summary>
 internal sealed class PullFallback(TimeProvider time)
 {
@@ -15,7 +16,7 @@ internal sealed class PullFallback(TimeProvider time)
     /// <summary>The registry or a peer may recover while the other one hangs.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>With their images: tasks share one pull, and all of them must see its progress.</summary>
+    /// <summary>The image of each timer: tasks share one pull, and all of them must see its progress.</summary>
     private readonly ConcurrentDictionary<ITimer, string> _stallTimers = new();
 
     public void NoteProgress(string image)
@@ -36,7 +37,7 @@ internal sealed class PullFallback(TimeProvider time)
         await using var timer =
             time.CreateTimer(_ => stalled.TrySetResult(), null, StartTimeout, Timeout.InfiniteTimeSpan);
         _stallTimers[timer] = image;
-        List<Task<string>> attempts = [pull(stop.Token)];
+        List<Task<string>> attempts = [pull(stop.Token)]; // index 0 is the pull, index 1 the copy
         try
         {
             if (await Task.WhenAny(attempts[0], stalled.Task) == attempts[0] && await SucceedsAsync(attempts[0]))

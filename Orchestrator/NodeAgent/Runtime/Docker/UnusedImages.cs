@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <param name="Names">to remove from the engine, in this order</param>
 internal sealed record UnusedImage(ImmutableArray<LedgerEntry> Entries, ImmutableArray<string> Names);
 
-/// <summary>Decides which of the images that swarmnet brought may be removed. Pure.</summary>
+/// <summary>Decides which of the images that swarmnet pulled or pushed may be removed. Pure.</summary>
 internal static class UnusedImages
 {
     private const string Algorithm = "sha256:";
@@ -16,7 +16,7 @@ internal static class UnusedImages
     /// <param name="needed">references and image IDs</param>
     /// <returns>oldest first</returns>
     public static IEnumerable<UnusedImage> Find(
-        IReadOnlyList<LedgerEntry> ledger, IEnumerable<ImagesListResponse> listed, IReadOnlyList<string> needed)
+        IReadOnlyList<LedgerEntry> tracked, IEnumerable<ImagesListResponse> listed, IReadOnlyList<string> needed)
     {
         var names = needed.Select(PushedReference.InEngine).ToHashSet(StringComparer.Ordinal);
         string[] ids =
@@ -25,7 +25,7 @@ internal static class UnusedImages
                 .Where(id => id.Length >= ShortIdDigits && id.All(char.IsAsciiHexDigitLower)),
         ];
         var images = listed.DistinctBy(image => image.ID).ToDictionary(image => image.ID, StringComparer.Ordinal);
-        var groups = ledger.GroupBy(entry => (entry.Name, entry.Id))
+        var groups = tracked.GroupBy(entry => (entry.Name, entry.Id))
             .OrderBy(group => group.Max(entry => entry.ArrivedAt));
         foreach (var group in groups)
         {
@@ -34,23 +34,23 @@ internal static class UnusedImages
                 continue;
             // The containerd image store also lists digests as tags.
             string[] tags = [.. (image.RepoTags ?? []).Where(tag => !tag.StartsWith('<') && !ImageName.IsFixed(tag))];
-            if (tags.Concat(image.RepoDigests ?? []).Any(names.Contains)
+            var isNeededByName = tags.Concat(image.RepoDigests ?? []).Any(names.Contains)
                 || (ImageName.IsFixed(name) && names.Contains(name))
-                || group.Any(entry => entry.CopyOf is { } original && names.Contains(original))
-                || ids.Any(prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal)))
+                || group.Any(entry => entry.CopyOf is { } original && names.Contains(original));
+            if (isNeededByName || ids.Any(prefix => WithoutAlgorithm(id).StartsWith(prefix, StringComparison.Ordinal)))
                 continue;
-            if (NamesToRemove([.. group], tags, ledger) is { IsEmpty: false } removable)
+            if (NamesToRemove([.. group], tags, tracked) is { IsEmpty: false } removable)
                 yield return new UnusedImage([.. group], removable);
         }
     }
 
     private static ImmutableArray<string> NamesToRemove(
-        LedgerEntry[] entries, string[] tags, IReadOnlyList<LedgerEntry> ledger)
+        LedgerEntry[] entries, string[] tags, IReadOnlyList<LedgerEntry> tracked)
     {
         var (name, id) = (entries[0].Name, entries[0].Id);
         if (entries[0].Pushed.Length > 0)
             return [.. entries.Where(entry => entry.OwnsTag).Select(entry => entry.Tag).Append(name).Intersect(tags)];
-        if (tags.Any(tag => !ledger.Any(entry => entry.Id == id && (entry.Name == tag || entry.Tag == tag))))
+        if (tags.Any(tag => !tracked.Any(entry => entry.Id == id && (entry.Name == tag || entry.Tag == tag))))
             return []; // the host has tagged the pulled image for its own use
         if (ImageName.IsFixed(name) || tags.Contains(name))
             return [name];

@@ -12,22 +12,22 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private const long MinMemory = 6 << 20;
 
     /// <exception cref="RuntimeException">Rejected: this host cannot run the task as specified</exception>
-    internal ProcessPlan Plan(RuntimeTask task, SpacePlan space, ImmutableArray<PortConfig> ports)
+    internal ProcessPlan Plan(RuntimeTask task, SpacePlan ns, ImmutableArray<PortConfig> ports)
     {
         var spec = task.Container;
-        Unsupported.Check(spec, space);
+        Unsupported.Check(spec, ns);
         Unsupported.Check(task.Privileges, spec.Profiles);
         CheckLimits(task.Limits);
         var account = Account(spec);
         var env = Environment(task, account, ports);
-        var directory = Directory(spec, space);
+        var directory = Directory(spec, ns);
         var prefix = Prefix(spec, account);
         var logs = LogLimits.From(task.LogDriver);
         return new ProcessPlan
         {
             TaskId = task.TaskId,
             ClusterId = task.ClusterId,
-            Argv = [.. prefix, .. Program(spec, PathOf(env), directory, space)],
+            Argv = [.. prefix, .. Program(spec, PathOf(env), directory, ns)],
             PrefixLength = prefix.Length,
             Env = env,
             Directory = directory,
@@ -38,9 +38,9 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             LogFiles = logs.Files,
             StopSignal = StopSignal(spec.StopSignal),
             Ports = ports,
-            HealthTest = HealthTest(spec.Health, space),
+            HealthTest = HealthTest(spec.Health, ns),
             Health = (spec.Health ?? new HealthCheck()) with { Test = [] },
-            Space = space,
+            Space = ns,
         };
     }
 
@@ -48,27 +48,32 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         env.LastOrDefault(variable =>
             variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
 
-    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SpacePlan space)
+    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SpacePlan ns)
     {
-        ImmutableArray<string> words = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
-        if (spec.Command.IsEmpty || words.IsEmpty)
+        ImmutableArray<string> argv = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
+        if (spec.Command.IsEmpty || argv.IsEmpty)
         {
             var name = ProgramPath.FromImage(spec.Image);
-            words = [name == SelfImage ? options.SelfPath : name, .. spec.Args];
+            argv = [name == SelfImage ? options.SelfPath : name, .. spec.Args];
         }
 
-        if (words.Any(word => word.Contains('\0')))
+        if (argv.Any(arg => arg.Contains('\0')))
             Unsupported.Reject("an argument contains a NUL byte");
-        // Only the task can see a program in one of its volumes.
-        var program = words[0].Contains('/') && Path.GetFullPath(words[0], directory) is var full
-            && space.Mounts.Any(mount => MountPlan.IsWithin(full, mount.Target))
-                ? full
-                : ProgramPath.Find(words[0], path, directory);
+        var program = PathInMount(argv[0], directory, ns) ?? ProgramPath.Find(argv[0], path, directory);
         if (program is null)
             Unsupported.Reject(
-                $"no such program: {words[0]} (the process runtime treats the image name as a program on the host; "
+                $"no such program: {argv[0]} (the process runtime treats the image name as a program on the host; "
                 + "start Docker to run containers)");
-        return [program!, .. words[1..]];
+        return [program!, .. argv[1..]];
+    }
+
+    /// <summary>Only the task can see a program in one of its mounts, so its existence is not checked.</summary>
+    private static string? PathInMount(string program, string directory, SpacePlan ns)
+    {
+        if (!program.Contains('/'))
+            return null;
+        var full = Path.GetFullPath(program, directory);
+        return ns.Mounts.Any(mount => MountPlan.IsWithin(full, mount.Target)) ? full : null;
     }
 
     /// <returns>null if the task runs as the daemon's user</returns>
@@ -88,7 +93,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private ImmutableArray<string> Environment(RuntimeTask task, HostAccount? account, ImmutableArray<PortConfig> ports)
     {
         var merged = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        string[] first =
+        string[] defaults =
         [
             $"PATH={ProgramPath.Default}",
             $"HOME={account?.Home ?? accounts.HomeOf(LibC.geteuid())}",
@@ -98,8 +103,8 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
             .. FolderVariables(task.Files),
             .. task.Privileges.ServiceAccount is { } folder ? folder.Variables(folder.FilesPath) : [],
         ];
-        var listening = HostPorts.Variables([.. ports, .. task.OwnPorts.Select(Own)]);
-        foreach (var variable in first.Concat(listening).Concat(task.Container.Env))
+        var listening = HostPorts.Variables([.. ports, .. task.OwnPorts.Select(OnTargetPort)]);
+        foreach (var variable in defaults.Concat(listening).Concat(task.Container.Env))
         {
             var split = variable.IndexOf('=', StringComparison.Ordinal);
             if (variable.Contains('\0') || split == 0)
@@ -126,12 +131,12 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     }
 
     /// <summary>In its own network namespace, the task listens directly on the target port.</summary>
-    private static PortConfig Own(PortConfig port) => port with { Published = port.Target, HostIp = "" };
+    private static PortConfig OnTargetPort(PortConfig port) => port with { Published = port.Target, HostIp = "" };
 
-    private static string Directory(ContainerSpec spec, SpacePlan space)
+    private static string Directory(ContainerSpec spec, SpacePlan ns)
     {
         var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
-        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || space.Mounts.Any(mount =>
+        if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || ns.Mounts.Any(mount =>
             MountPlan.IsWithin(directory, mount.Target) || MountPlan.IsWithin(mount.Target, directory))))
             Unsupported.Reject($"there is no directory {directory} on this host (an absolute path is needed)");
         return directory;
@@ -172,12 +177,12 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
     private static string Bound(long value) => value < 0 ? "unlimited" : value.ToString();
 
-    private static string Tool(string name, string what)
+    private static string Tool(string name, string feature)
     {
         var tool = ProgramPath.Find(name, ProgramPath.Default, "/");
         if (tool is null)
             Unsupported.Reject(
-                $"the process runtime needs {name} (package util-linux) on this host to give a task {what}");
+                $"the process runtime needs {name} (package util-linux) on this host to give a task {feature}");
         return tool!;
     }
 
@@ -189,14 +194,14 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return signal!.Value;
     }
 
-    private static ImmutableArray<string> HealthTest(HealthCheck? health, SpacePlan space)
+    private static ImmutableArray<string> HealthTest(HealthCheck? health, SpacePlan ns)
     {
         var test = health?.Test ?? [];
         if (test is not ([] or ["NONE", ..] or ["CMD", _, ..] or ["CMD-SHELL", _]))
             Unsupported.Reject($"invalid health check {test[0]}: use NONE, or CMD or CMD-SHELL with a command");
         if (test is [] or ["NONE", ..])
             return [];
-        if (!space.IsHost)
+        if (!ns.IsHost)
             Tool(NamespaceEntry.Program, "a health check in its namespaces");
         return test;
     }

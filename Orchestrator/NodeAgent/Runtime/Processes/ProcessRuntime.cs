@@ -15,15 +15,15 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly ProcessObserver _states;
-    private readonly SpacePlanner _spaces;
+    private readonly SpacePlanner _namespaces;
     private readonly ProcessVolumes _volumes;
     private readonly MountPlanner _mounts;
-    private readonly TaskStopper _ending;
+    private readonly TaskStopper _stopper;
     private readonly ChangeFeed _feed;
     private readonly HealthMonitor _health;
     private readonly ShimLauncher _launcher;
     private readonly Lazy<CgroupHost> _cgroups = new(() => CgroupHost.Detect());
-    private readonly TaskGates _gates = new();
+    private readonly TaskGates _locks = new();
     private readonly SemaphoreSlim _planning = new(1);
     private int _warned;
 
@@ -31,10 +31,10 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         (_options, _time, _log) = (options, time, log);
         _states = new ProcessObserver(options);
-        _spaces = new SpacePlanner(_states);
+        _namespaces = new SpacePlanner(_states);
         _volumes = new ProcessVolumes(options.VolumeRoot, time);
         _mounts = new MountPlanner(_volumes, _states);
-        _ending = new TaskStopper(_states, time);
+        _stopper = new TaskStopper(_states, time);
         _feed = new ChangeFeed(options.Root, time);
         _health = new HealthMonitor(_feed, time);
         _launcher = new ShimLauncher(options, time);
@@ -50,7 +50,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     public async Task<string> PrepareAsync(RuntimeTask task, CancellationToken ct)
     {
         Invariant.Require(task.ClusterId == _options.ClusterId, "tasks come from this node's cluster");
-        var given = task;
+        var original = task;
         task = PodProcesses.AsTask(task);
         var id = task.TaskId.Value;
         await _mounts.GiveExistingToGroupAsync(task, ct);
@@ -59,26 +59,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         await _planning.WaitAsync(ct);
         try
         {
-            if (_states.Plan(id) is not null)
-                return id;
-            Warn(task.Limits);
-            var ports = new PodProcesses(_states).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
-            var space = _spaces.Plan(task) with { Mounts = _mounts.Plan(task) };
-            var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
-            var plan = PodProcesses.WithOwner(planner.Plan(task, space, ports), given);
-            var account = planner.Account(task.Container);
-            task.Files?.GiveTo(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
-            task.Files?.AllowExecution();
-            task.Uploaded?.AllowExecution();
-            task.Privileges.ServiceAccount?.GiveTo(account?.User ?? LibC.geteuid());
-            var directory = _states.At(id);
-            Directory.CreateDirectory(
-                directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-            Directory.CreateDirectory(TaskDirectory.MarkDirectory(_options.Root));
-            if (!space.Hosts.IsEmpty)
-                WriteHosts(directory, space);
-            _mounts.Create(task, space.Mounts, account, IsInUse);
-            plan.Save(directory.SpecFile);
+            if (_states.Plan(id) is null)
+                CreateTask(task, original);
             return id;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -94,56 +76,59 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
 
     public async Task StartAsync(string containerId, CancellationToken ct)
     {
-        using var gate = await _gates.EnterAsync(containerId, ct);
+        using var taskLock = await _locks.EnterAsync(containerId, ct);
         var plan = _states.Require(containerId);
-        var seen = _states.Observe(plan);
-        if (seen.State == ContainerState.Created)
+        var observed = _states.Observe(plan);
+        if (observed.State == ContainerState.Created)
         {
-            _spaces.RequireOwner(plan.Space);
+            _namespaces.RequireOwner(plan.Space);
             _volumes.Verify(plan.Space.Mounts);
             var shimError = await _launcher.LaunchAsync(_states.At(containerId), plan, ct);
-            seen = _states.Observe(plan);
-            if (seen.State == ContainerState.Created)
+            observed = _states.Observe(plan);
+            if (observed.State == ContainerState.Created)
                 throw new RuntimeException(RuntimeFailure.Unavailable,
                     $"the supervisor of the task did not start: {shimError}");
-            Started(containerId, seen.Pid);
+            Started(containerId, observed.Pid);
         }
 
-        if (seen is { State: ContainerState.Exited, StartedAt: null, Error.Length: > 0 })
-            throw new RuntimeException(RuntimeFailure.Rejected, seen.Error);
-        _health.Complete(plan, seen);
+        if (observed is { State: ContainerState.Exited, StartedAt: null, Error.Length: > 0 })
+            throw new RuntimeException(RuntimeFailure.Rejected, observed.Error);
+        _health.Complete(plan, observed);
     }
 
     public async Task RestartAsync(string containerId, CancellationToken ct)
     {
-        using (await _gates.EnterAsync(containerId, ct))
-            if (_states.Require(containerId) is var plan && _states.Observe(plan).State == ContainerState.Exited)
+        using (await _locks.EnterAsync(containerId, ct))
+        {
+            var plan = _states.Require(containerId);
+            if (_states.Observe(plan).State == ContainerState.Exited)
             {
                 await _health.RemoveAsync(containerId);
-                await _ending.WaitForShimAsync(plan, ct);
+                await _stopper.WaitForShimAsync(plan, ct);
                 TaskStopper.KillLeftovers(plan);
                 new PodProcesses(_states).Reset(containerId);
             }
+        }
         await StartAsync(containerId, ct);
     }
 
     public async Task StopAsync(string containerId, TimeSpan grace, CancellationToken ct)
     {
         // Wait for a start in progress, but do not hold the lock during the grace period.
-        (await _gates.EnterAsync(containerId, ct)).Dispose();
+        (await _locks.EnterAsync(containerId, ct)).Dispose();
         if (_states.Plan(containerId) is { } plan)
-            await _ending.StopAsync(plan, grace, ct);
+            await _stopper.StopAsync(plan, grace, ct);
     }
 
     public async Task RemoveAsync(string containerId, CancellationToken ct)
     {
-        using var gate = await _gates.EnterAsync(containerId, ct);
+        using var taskLock = await _locks.EnterAsync(containerId, ct);
         if (_states.Plan(containerId) is not { } plan)
             return;
         await _health.RemoveAsync(containerId);
-        await _ending.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
+        await _stopper.StopAsync(plan with { StopSignal = LibC.SIGKILL }, TimeSpan.Zero, ct);
         TaskStopper.KillLeftovers(plan);
-        await _ending.WaitForShimAsync(plan, ct);
+        await _stopper.WaitForShimAsync(plan, ct);
         var directory = _states.At(containerId);
         try
         {
@@ -162,12 +147,12 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         var plan = _states.Require(containerId);
-        var seen = _states.Observe(plan);
-        if (seen.State != ContainerState.Running)
+        var observed = _states.Observe(plan);
+        if (observed.State != ContainerState.Running)
             throw new RuntimeException(RuntimeFailure.NotFound, $"task {containerId} is not running");
         try
         {
-            return await new TaskCommand(plan, seen.Pid).RunAsync(command, LongWait.Capped(limit), _time, ct);
+            return await new TaskCommand(plan, observed.Pid).RunAsync(command, LongWait.Capped(limit), _time, ct);
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
@@ -254,6 +239,29 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         _planning.Dispose();
     }
 
+    /// <summary>Plans the process, creates its directory and volumes, and saves the plan last.</summary>
+    private void CreateTask(RuntimeTask task, RuntimeTask original)
+    {
+        Warn(task.Limits);
+        var ports = new PodProcesses(_states).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
+        var ns = _namespaces.Plan(task) with { Mounts = _mounts.Plan(task) };
+        var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
+        var plan = PodProcesses.WithOwner(planner.Plan(task, ns, ports), original);
+        var account = planner.Account(task.Container);
+        task.Files?.GiveTo(account?.User ?? LibC.geteuid(), account?.Group ?? 0);
+        task.Files?.AllowExecution();
+        task.Uploaded?.AllowExecution();
+        task.Privileges.ServiceAccount?.GiveTo(account?.User ?? LibC.geteuid());
+        var directory = _states.At(task.TaskId.Value);
+        Directory.CreateDirectory(
+            directory.Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        Directory.CreateDirectory(TaskDirectory.MarkDirectory(_options.Root));
+        if (!ns.Hosts.IsEmpty)
+            WriteHosts(directory, ns);
+        _mounts.Create(task, ns.Mounts, account, IsInUse);
+        plan.Save(directory.SpecFile);
+    }
+
     private VolumeInventory? Inventory() =>
         OnDisk(_volumes.List) is { IsEmpty: false } volumes ? new VolumeInventory { Volumes = volumes } : null;
 
@@ -275,9 +283,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
     }
 
-    private static void WriteHosts(TaskDirectory directory, SpacePlan space)
+    private static void WriteHosts(TaskDirectory directory, SpacePlan ns)
     {
-        File.WriteAllLines(directory.HostsFile, space.Hosts);
+        File.WriteAllLines(directory.HostsFile, ns.Hosts);
         File.SetUnixFileMode(
             directory.HostsFile,
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead);

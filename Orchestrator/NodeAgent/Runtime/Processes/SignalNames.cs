@@ -27,10 +27,11 @@ internal static class SignalNames
         return index > 0 ? index : null;
     }
 
-    private static int? RealTime(string name, string offset) =>
-        int.TryParse(offset, out var steps) && name is "RTMIN" or "RTMAX"
-        && (name == "RTMIN" ? FirstRealTime : LastRealTime) + steps is var number
-        && number is >= FirstRealTime and <= LastRealTime
-            ? number
-            : null;
+    private static int? RealTime(string name, string offset)
+    {
+        if (!int.TryParse(offset, out var steps) || name is not ("RTMIN" or "RTMAX"))
+            return null;
+        var number = (name == "RTMIN" ? FirstRealTime : LastRealTime) + steps;
+        return number is >= FirstRealTime and <= LastRealTime ? number : null;
+    }
 }

@@ -7,7 +7,8 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
 /// Mounts a task's directories in the calling thread's own mount namespace. A missing target is never created on the
-/// host: its nearest existing ancestor is shadowed by a tmpfs, into which the ancestor's entries are bound.
+/// host: its nearest existing ancestor is shadowed by a tmpfs, into which the ancestor's entries are bound. Each mount
+/// is first prepared at a staging path in the task's directory, and then moved into place.
 /// </summary>
 internal sealed class TaskMounts(TaskDirectory directory)
 {
@@ -16,14 +17,14 @@ internal sealed class TaskMounts(TaskDirectory directory)
     /// <summary>The flags that <c>statvfs</c> and <c>mount</c> share: ro, nosuid, nodev, noexec.</summary>
     private const uint Restrictions = LibC.MS_RDONLY | LibC.MS_NOSUID | LibC.MS_NODEV | LibC.MS_NOEXEC;
 
-    /// <summary>Their content is the task's, so no link in them is followed.</summary>
+    /// <summary>The task controls the content of these mounts, so no link in them is followed.</summary>
     private readonly List<string> _targets = [];
 
     /// <summary>Directories that exist only in this namespace.</summary>
     private readonly HashSet<string> _private = new(StringComparer.Ordinal);
 
     /// <summary>Shadows that become read-only, so that a write which the host would never see fails.</summary>
-    private readonly List<SafeFileHandle> _sealed = [];
+    private readonly List<SafeFileHandle> _readOnlyShadows = [];
 
     private readonly List<SafeFileHandle> _handles = [];
 
@@ -33,12 +34,12 @@ internal sealed class TaskMounts(TaskDirectory directory)
         try
         {
             // Opened first, because a mount may hide the data directory.
-            var home = PathOf(Keep(FileCalls.OpenRoot(directory.Path)));
+            var taskRoot = PathOf(Track(FileCalls.OpenRoot(directory.Path)));
             var sources = mounts.OrderBy(mount => mount.Target.Count(c => c == '/'))
                 .Select(mount => (Mount: mount, Source: OpenSource(mount))).ToList();
             foreach (var (mount, source) in sources)
-                Attach(mount, PathOf(source), home);
-            foreach (var shadow in _sealed)
+                Attach(mount, PathOf(source), taskRoot);
+            foreach (var shadow in _readOnlyShadows)
                 Restrict(PathOf(shadow), LibC.MS_RDONLY);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -53,7 +54,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
 
     private SafeFileHandle OpenSource(MountPlan mount)
     {
-        var handle = Keep(FileCalls.OpenRoot(mount.Source));
+        var handle = Track(FileCalls.OpenRoot(mount.Source));
         var names = Names(mount.Subpath);
         for (var i = 0; i < names.Length; i++)
         {
@@ -64,12 +65,12 @@ internal sealed class TaskMounts(TaskDirectory directory)
         return handle;
     }
 
-    /// <summary>The mount is completed at a private path, because the task can rename what is in its volumes.</summary>
-    private void Attach(MountPlan mount, string source, string home)
+    /// <summary>Stages the mount at a private path, because the task can rename entries in its volumes.</summary>
+    private void Attach(MountPlan mount, string source, string taskRoot)
     {
         var isFile = !Directory.Exists(source);
-        var point = OpenMountPoint(mount.Target, isFile, home);
-        var stage = CreateEntry(isFile ? $"{home}/stage.file" : $"{home}/stage", isFile);
+        var point = OpenMountPoint(mount.Target, isFile, taskRoot);
+        var stage = CreateEntry(isFile ? $"{taskRoot}/stage.file" : $"{taskRoot}/stage", isFile);
         Mount(source, stage, LibC.MS_BIND | LibC.MS_REC, $"mount {mount.Source}");
         // A named volume may hold the files of other tasks, other nodes and backups.
         var flags = (mount.ReadOnly ? LibC.MS_RDONLY : 0)
@@ -80,14 +81,16 @@ internal sealed class TaskMounts(TaskDirectory directory)
         Mount(stage, PathOf(point), LibC.MS_MOVE, $"mount {mount.Source} at {mount.Target}");
     }
 
-    private SafeFileHandle OpenMountPoint(string target, bool isFile, string home)
+    /// <summary>Follows the target's existing directories on the host, and creates the rest privately.</summary>
+    private SafeFileHandle OpenMountPoint(string target, bool isFile, string taskRoot)
     {
         var (names, path, i) = (Names(target), "/", 0);
         for (; i < names.Length && !IsInTarget(path) && Directory.Exists(Path.Join(path, names[i])); i++)
-            path = RealPath(Keep(FileCalls.OpenRoot(Path.Join(path, names[i]))));
-        if (i < names.Length && !IsInTarget(path) && !Path.Exists(Path.Join(path, names[i])) && _private.Add(path))
-            Shadow(path, CreateEntry($"{home}/stage", isFile: false));
-        var handle = Keep(FileCalls.OpenRoot(path));
+            path = RealPath(Track(FileCalls.OpenRoot(Path.Join(path, names[i]))));
+        var isMissingOnHost = i < names.Length && !IsInTarget(path) && !Path.Exists(Path.Join(path, names[i]));
+        if (isMissingOnHost && _private.Add(path))
+            Shadow(path, CreateEntry($"{taskRoot}/stage", isFile: false));
+        var handle = Track(FileCalls.OpenRoot(path));
         for (; i < names.Length; i++)
         {
             handle = OpenOrCreate(handle, names[i], isFile && i == names.Length - 1, $"the target {target}");
@@ -103,20 +106,20 @@ internal sealed class TaskMounts(TaskDirectory directory)
         var entries = Directory.EnumerateFileSystemEntries(path).Take(MaxShadowedEntries + 1).ToList();
         if (entries.Count > MaxShadowedEntries)
             throw new IOException($"{path} has more than {MaxShadowedEntries} entries: create the target on the host");
-        var facts = FileCalls.Stat(path, followsLink: true)!;
-        var options = $"mode={Convert.ToString((int)facts.Mode, 8)},uid={(uint)facts.User},gid={(uint)facts.Group}";
+        var stat = FileCalls.Stat(path, followsLink: true)!;
+        var options = $"mode={Convert.ToString((int)stat.Mode, 8)},uid={(uint)stat.User},gid={(uint)stat.Group}";
         Check(LibC.mount("none", stage, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, options), "mount a tmpfs");
-        // Else the entry that contains the stage would bring a copy of the stage along.
+        // Otherwise, the recursive bind of the entry that contains the staging path would copy this tmpfs too.
         Mount("none", stage, LibC.MS_UNBINDABLE, "prepare a tmpfs");
         foreach (var entry in entries)
             BindEntry(entry, Path.Join(stage, Path.GetFileName(entry)));
         Mount("none", stage, LibC.MS_PRIVATE, "prepare a tmpfs");
-        var shadow = Keep(FileCalls.OpenRoot(stage));
+        var shadow = Track(FileCalls.OpenRoot(stage));
         Mount(stage, path, LibC.MS_MOVE, $"mount a tmpfs at {path}");
         if (path == "/")
             Check(LibC.chroot(PathOf(shadow)), "change the task's root directory");
-        if (path != "/run" && !facts.Mode.HasFlag(UnixFileMode.OtherWrite))
-            _sealed.Add(shadow);
+        if (path != "/run" && !stat.Mode.HasFlag(UnixFileMode.OtherWrite))
+            _readOnlyShadows.Add(shadow);
     }
 
     private static void BindEntry(string entry, string copy)
@@ -130,27 +133,27 @@ internal sealed class TaskMounts(TaskDirectory directory)
     }
 
     /// <summary>Follows no link. A new directory gets the owner and mode of its parent.</summary>
-    private SafeFileHandle OpenOrCreate(SafeFileHandle parent, string name, bool isFile, string what)
+    private SafeFileHandle OpenOrCreate(SafeFileHandle parent, string name, bool isFile, string label)
     {
         var path = $"{PathOf(parent)}/{name}";
-        var facts = FileCalls.Stat(PathOf(parent), followsLink: true)!;
-        var isNew = !isFile && FileCalls.CreateDirectory(parent, name, facts.Mode);
+        var stat = FileCalls.Stat(PathOf(parent), followsLink: true)!;
+        var isNew = !isFile && FileCalls.CreateDirectory(parent, name, stat.Mode);
         if (isFile)
             FileCalls.CreateFile(parent, name)?.Dispose(); // a file that is open for writing prevents a remount
         var handle = isFile ? FileCalls.OpenFilePath(parent, name) : FileCalls.OpenDirectory(parent, name);
         if (handle is null)
             throw new IOException(FileCalls.Stat(path, followsLink: false)?.Kind switch
             {
-                null => $"{what} does not exist and cannot be created",
-                PathKind.Link => $"{name} in {what} is a symbolic link",
-                _ => $"{name} in {what} is not a {(isFile ? "file" : "directory")}",
+                null => $"{label} does not exist and cannot be created",
+                PathKind.Link => $"{name} in {label} is a symbolic link",
+                _ => $"{name} in {label} is not a {(isFile ? "file" : "directory")}",
             });
-        Keep(handle);
+        Track(handle);
         if (isNew)
         {
-            Check(LibC.fchown((int)handle.DangerousGetHandle(), (uint)facts.User, (uint)facts.Group),
-                $"change the owner of {what}");
-            File.SetUnixFileMode(handle, facts.Mode);
+            Check(LibC.fchown((int)handle.DangerousGetHandle(), (uint)stat.User, (uint)stat.Group),
+                $"change the owner of {label}");
+            File.SetUnixFileMode(handle, stat.Mode);
         }
         return handle;
     }
@@ -172,7 +175,7 @@ internal sealed class TaskMounts(TaskDirectory directory)
         Mount("none", path, LibC.MS_REMOUNT | LibC.MS_BIND | flags | kept, "restrict a mount");
     }
 
-    private SafeFileHandle Keep(SafeFileHandle handle)
+    private SafeFileHandle Track(SafeFileHandle handle)
     {
         _handles.Add(handle);
         return handle;
@@ -185,8 +188,8 @@ internal sealed class TaskMounts(TaskDirectory directory)
 
     private static string RealPath(SafeFileHandle handle) => new FileInfo(PathOf(handle)).LinkTarget!;
 
-    private static void Mount(string source, string target, uint flags, string what) =>
-        Check(LibC.mount(source, target, null, flags, null), what);
+    private static void Mount(string source, string target, uint flags, string label) =>
+        Check(LibC.mount(source, target, null, flags, null), label);
 
-    private static void Check(int result, string what) => TaskNamespaces.Check(result, what);
+    private static void Check(int result, string label) => TaskNamespaces.Check(result, label);
 }

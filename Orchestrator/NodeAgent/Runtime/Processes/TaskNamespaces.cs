@@ -120,7 +120,7 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
             Check(LibC.unshare(LibC.CLONE_NEWNET), "create a network namespace");
             ReplaceFiles();
             TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // the namespace is private
-            RaiseLoopback();
+            BringUpLoopback();
             return plan.Kind == SpaceKind.Alone || AwaitConfirmation();
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
@@ -137,10 +137,13 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
         Check(LibC.mount("none", "/", null, LibC.MS_REC | LibC.MS_SLAVE, null), "isolate the task's mounts");
     }
 
-    private TaskNamespaces? Owner() =>
-        TaskDirectory.Beside(directory, plan.Owner) is var home && ProcessPlan.Load(home.SpecFile) is { } owner
-            ? new TaskNamespaces(owner.Space, home)
+    private TaskNamespaces? Owner()
+    {
+        var ownerDirectory = TaskDirectory.Beside(directory, plan.Owner);
+        return ProcessPlan.Load(ownerDirectory.SpecFile) is { } owner
+            ? new TaskNamespaces(owner.Space, ownerDirectory)
             : null;
+    }
 
     private void ReplaceFiles()
     {
@@ -163,10 +166,10 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
     private static bool AwaitConfirmation()
     {
         WriteLine(StandardOutput, Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget) ?? "");
-        var word = new byte[1];
+        var confirmation = new byte[1];
         nint count;
         do
-            count = Posix.read(0, word, word.Length);
+            count = Posix.read(0, confirmation, confirmation.Length);
         while (count < 0 && Errno.Last == Errno.EINTR);
         return count == 1;
     }
@@ -180,12 +183,12 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
             WriteLine(StandardError, "the task whose network this task shares has just ended");
             return false;
         }
-        if (Owner() is { } space && (HasMounts || space.HasMounts))
+        if (Owner() is { } ns && (HasMounts || ns.HasMounts))
         {
-            // Each of the two sees only its own volumes.
+            // Only the network namespace is shared, so that each task sees only its own volumes.
             Enter($"/proc/{owner.Pid}/ns/net", LibC.CLONE_NEWNET);
             IsolateMounts();
-            space.ReplaceFiles();
+            ns.ReplaceFiles();
         }
         else
             Follow(owner.Pid);
@@ -230,14 +233,14 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
 
     internal static void Enter(string path, int kind)
     {
-        using var space = File.OpenHandle(path);
-        Enter(space, kind);
+        using var ns = File.OpenHandle(path);
+        Enter(ns, kind);
     }
 
-    private static void Enter(SafeFileHandle space, int kind) =>
-        Check(LibC.setns(space, kind), "enter the task's namespace");
+    private static void Enter(SafeFileHandle ns, int kind) =>
+        Check(LibC.setns(ns, kind), "enter the task's namespace");
 
-    private static void RaiseLoopback()
+    private static void BringUpLoopback()
     {
         var socket = LibC.socket(LibC.AF_INET, LibC.SOCK_DGRAM | LibC.O_CLOEXEC, 0);
         Check(socket, "open a socket");
@@ -245,9 +248,9 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
         var request = new byte[InterfaceRequestBytes];
         "lo"u8.CopyTo(request);
         request[InterfaceNameBytes] = InterfaceUp;
-        var raised = LibC.ioctl(socket, LibC.SIOCSIFFLAGS, request);
+        var result = LibC.ioctl(socket, LibC.SIOCSIFFLAGS, request);
         _ = LibC.close(socket);
-        Check(raised, "bring up the interface lo");
+        Check(result, "bring up the interface lo");
     }
 
     private static void Hide(string path) => Check(
@@ -257,18 +260,18 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
     private static void Bind(string source, string target) =>
         Check(LibC.mount(source, target, null, LibC.MS_BIND, null), $"mount {source} at {target}");
 
-    /// <summary>A console would cost more memory than all else here.</summary>
+    /// <summary>Avoids the Console class, which would use more memory than everything else here.</summary>
     private static void WriteLine(int fd, string line)
     {
         var bytes = Encoding.UTF8.GetBytes(line + "\n");
         _ = Posix.write(fd, bytes, bytes.Length);
     }
 
-    internal static void Check(int result, string what)
+    internal static void Check(int result, string action)
     {
         if (result >= 0)
             return;
         var error = Errno.Last;
-        throw new Win32Exception(error, $"cannot {what}: {Marshal.GetPInvokeErrorMessage(error)}");
+        throw new Win32Exception(error, $"cannot {action}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 }

@@ -10,10 +10,10 @@ internal sealed class CommandProcess(ProcEntry leader)
     private const int MaxKillRounds = 10;
 
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ReapLimit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReapTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    public bool IsRunning => Lives(leader);
+    public bool IsRunning => IsAlive(leader);
 
     /// <summary>Signals the whole process group, as a terminal does.</summary>
     public void Signal(int signal)
@@ -28,7 +28,7 @@ internal sealed class CommandProcess(ProcEntry leader)
     /// </summary>
     public async Task KillChildrenFirstAsync(TimeProvider time)
     {
-        for (var start = time.GetTimestamp(); IsRunning && time.GetElapsedTime(start) < ReapLimit;)
+        for (var start = time.GetTimestamp(); IsRunning && time.GetElapsedTime(start) < ReapTimeout;)
         {
             var tree = ProcFiles.Descendants(leader.Pid).Append(leader).ToList();
             foreach (var pid in tree.Select(process => process.Pid).Except(tree.Select(process => process.Parent)))
@@ -57,10 +57,10 @@ internal sealed class CommandProcess(ProcEntry leader)
             _ = LibC.kill(member.Pid, LibC.SIGCONT);
         }
         // An interrupted shell also waits for a child that it forked after the scan.
-        foreach (var child in Members(members).ExceptBy(members.Select(one => one.Pid), one => one.Pid))
+        foreach (var child in Members(members).ExceptBy(members.Select(entry => entry.Pid), entry => entry.Pid))
             if (shells.Exists(shell => shell.Pid == child.Parent))
                 _ = LibC.kill(child.Pid, LibC.SIGHUP);
-        for (var start = time.GetTimestamp(); members.Exists(Lives) && time.GetElapsedTime(start) < Grace;)
+        for (var start = time.GetTimestamp(); members.Exists(IsAlive) && time.GetElapsedTime(start) < Grace;)
             await Task.Delay(PollInterval, time);
         for (var round = 0; round < MaxKillRounds && (members = Members(members)).Count > 0; round++)
             foreach (var member in members)
@@ -72,13 +72,18 @@ internal sealed class CommandProcess(ProcEntry leader)
     /// child for a crashed backend and drops all connections. After SIGINT, <c>sh -c</c> of dash and BusyBox reaps its
     /// children and then exits. Bash, or a script with a trap, would continue with its next command.
     /// </summary>
-    private static bool ReapsAfterInterrupt(ProcEntry process) => process.Catches(LibC.SIGINT)
-        && !process.Catches(LibC.SIGHUP)
-        && Path.GetFileName(ProcFiles.LinkTarget($"/proc/{process.Pid}/exe")) is "dash" or "busybox"
-        && ProcFiles.TryRead($"/proc/{process.Pid}/cmdline").Split('\0') is [var name, ['-', .., 'c'], var script, ..]
-        && name.EndsWith("sh", StringComparison.Ordinal) && !script.Contains("trap ", StringComparison.Ordinal);
+    private static bool ReapsAfterInterrupt(ProcEntry process)
+    {
+        if (!process.Catches(LibC.SIGINT) || process.Catches(LibC.SIGHUP))
+            return false;
+        if (Path.GetFileName(ProcFiles.LinkTarget($"/proc/{process.Pid}/exe")) is not ("dash" or "busybox"))
+            return false;
+        var argv = ProcFiles.TryRead($"/proc/{process.Pid}/cmdline").Split('\0');
+        return argv is [var name, ['-', .., 'c'], var script, ..]
+            && name.EndsWith("sh", StringComparison.Ordinal) && !script.Contains("trap ", StringComparison.Ordinal);
+    }
 
-    private static bool Lives(ProcEntry process) => ProcFiles.Lives(process.Pid, process.StartTicks);
+    private static bool IsAlive(ProcEntry process) => ProcFiles.Lives(process.Pid, process.StartTicks);
 
     /// <param name="known">earlier members, whose parents may have exited since</param>
     private List<ProcEntry> Members(List<ProcEntry> known)

@@ -9,12 +9,12 @@ internal sealed record CgroupFiles(string Cpu, string Memory, string MemoryDetai
         string[][] groups =
             [.. files.Read($"/proc/{pid}/cgroup").ToString().Split('\n').Select(line => line.Split(':', 3))];
         var mounts = CgroupMounts(files);
-        return FindDirectory("cpuacct", "cpuacct.usage") is { } cpu
-            && FindDirectory("memory", "memory.usage_in_bytes") is { } memory
-                ? new($"{cpu}/cpuacct.usage", $"{memory}/memory.usage_in_bytes", $"{memory}/memory.stat", false)
-            : FindDirectory("", "memory.current") is { } unified
-                ? new($"{unified}/cpu.stat", $"{unified}/memory.current", $"{unified}/memory.stat", true)
-            : null;
+        if (FindDirectory("cpuacct", "cpuacct.usage") is { } cpu
+            && FindDirectory("memory", "memory.usage_in_bytes") is { } memory)
+            return new($"{cpu}/cpuacct.usage", $"{memory}/memory.usage_in_bytes", $"{memory}/memory.stat", false);
+        if (FindDirectory("", "memory.current") is { } unified)
+            return new($"{unified}/cpu.stat", $"{unified}/memory.current", $"{unified}/memory.stat", true);
+        return null;
 
         // A mount may show only a subtree, as it does for a daemon that runs in a container.
         string? FindDirectory(string controller, string file) => (
@@ -40,10 +40,14 @@ internal sealed record CgroupFiles(string Cpu, string Memory, string MemoryDetai
     }
 
     /// <summary>An init system in the container moves its first process into a subgroup, which is cut off.</summary>
-    private static string? ContainerGroup(string path, string containerId) =>
-        path.IndexOf(containerId, StringComparison.Ordinal) is not (>= 0 and var at) ? null
-        : path.IndexOf('/', at) is >= 0 and var end ? path[..end]
-        : path;
+    private static string? ContainerGroup(string path, string containerId)
+    {
+        var start = path.IndexOf(containerId, StringComparison.Ordinal);
+        if (start < 0)
+            return null;
+        var end = path.IndexOf('/', start);
+        return end >= 0 ? path[..end] : path;
+    }
 
     private static List<(string Root, string Point)> CgroupMounts(KernelFiles files)
     {

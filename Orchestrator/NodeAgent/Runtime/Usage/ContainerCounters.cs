@@ -13,14 +13,14 @@ internal sealed class ContainerCounters
     private readonly KernelFiles _files;
     private readonly int _pid;
     private readonly CgroupFiles? _group;
-    private readonly string? _namespace;
+    private readonly string? _netns;
     private readonly string? _devices;
 
     private ContainerCounters(KernelFiles files, int pid, CgroupFiles? group)
     {
         (_files, _pid, _group) = (files, pid, group);
-        _namespace = files.LinkTarget($"/proc/{pid}/ns/net");
-        var isOnHost = _namespace is not null && _namespace == files.LinkTarget("/proc/self/ns/net");
+        _netns = files.LinkTarget($"/proc/{pid}/ns/net");
+        var isOnHost = _netns is not null && _netns == files.LinkTarget("/proc/self/ns/net");
         _devices = isOnHost ? null : $"/proc/{pid}/net/dev";
     }
 
@@ -30,16 +30,17 @@ internal sealed class ContainerCounters
     {
         var group = CgroupFiles.Find(files, containerId, pid);
         var isVisible = group is not null || (isProcess && files.Exists($"/proc/{pid}/task/{pid}/children"));
-        return isVisible && new ContainerCounters(files, pid, group) is var found && found.Read() is not null
-            ? found
-            : null;
+        if (!isVisible)
+            return null;
+        var counters = new ContainerCounters(files, pid, group);
+        return counters.Read() is not null ? counters : null;
     }
 
     /// <returns>null once the container has exited or restarted</returns>
     public ContainerStats? Read()
     {
         // Detects an exit, and a process id that has been reused.
-        if (_files.LinkTarget($"/proc/{_pid}/ns/net") != _namespace
+        if (_files.LinkTarget($"/proc/{_pid}/ns/net") != _netns
             || (_group is null ? ReadProcesses() : _group.Read(_files)) is not { } stats)
             return null;
         if (_devices is null)
@@ -48,21 +49,22 @@ internal sealed class ContainerCounters
         return table.IsEmpty ? null : stats with { Network = KernelFiles.Traffic(table) };
     }
 
+    /// <summary>Sums CPU time and memory over the process tree, for a task without a control group.</summary>
     private ContainerStats? ReadProcesses()
     {
         var (ticks, pages) = (0L, 0L);
         List<int> tree = [_pid];
-        for (var at = 0; at < Math.Min(tree.Count, MaxProcesses); at++)
+        for (var index = 0; index < Math.Min(tree.Count, MaxProcesses); index++)
         {
-            var stat = _files.Read($"/proc/{tree[at]}/stat");
-            if (stat.IsEmpty && at == 0)
+            var stat = _files.Read($"/proc/{tree[index]}/stat");
+            if (stat.IsEmpty && index == 0)
                 return null;
             foreach (var column in TimeColumns)
                 ticks += KernelFiles.Column(stat[(stat.LastIndexOf(')') + 1)..], column) ?? 0;
             // Resident pages without the shared ones.
-            var sizes = _files.Read($"/proc/{tree[at]}/statm");
+            var sizes = _files.Read($"/proc/{tree[index]}/statm");
             pages += KernelFiles.Column(sizes, 1) - KernelFiles.Column(sizes, 2) ?? 0;
-            AddChildren(tree[at], tree);
+            AddChildren(tree[index], tree);
         }
         return new ContainerStats(ticks * KernelFiles.NanosecondsPerTick, pages * Environment.SystemPageSize, 0, 0);
     }
@@ -72,8 +74,8 @@ internal sealed class ContainerCounters
         foreach (var thread in _files.List($"/proc/{pid}/task"))
         {
             var children = _files.Read($"/proc/{pid}/task/{thread}/children");
-            foreach (var word in children.Split(' '))
-                if (int.TryParse(children[word], NumberStyles.None, CultureInfo.InvariantCulture, out var child))
+            foreach (var range in children.Split(' '))
+                if (int.TryParse(children[range], NumberStyles.None, CultureInfo.InvariantCulture, out var child))
                     tree.Add(child);
         }
     }

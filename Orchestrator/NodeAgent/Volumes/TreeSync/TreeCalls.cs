@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 /// <summary>
 /// The system calls of a tree sync. Names are Latin-1 strings with one character per byte, so any name survives, and
 /// ordinal order is byte order. Files are reached through <c>O_PATH</c> handles, which follow no link and open no
-/// device; <c>/proc/self/fd</c> stands in where a call takes only a path.
+/// device; <c>/proc/self/fd</c> is used where a call takes only a path.
 /// </summary>
 internal static class TreeCalls
 {
@@ -21,9 +21,11 @@ internal static class TreeCalls
         Handle(LibC.openat(LibC.AT_FDCWD, LibC.CString($"{path}/."), LibC.O_PATH | LibC.O_CLOEXEC), "open");
 
     /// <returns>null if there is no such file</returns>
-    public static SafeFileHandle? Find(SafeFileHandle parent, string name) =>
-        LibC.openat(Number(parent), Bytes(name), LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC) is var found
-        && found < 0 && Errno.Last == Errno.ENOENT ? null : Handle(found, "open");
+    public static SafeFileHandle? Find(SafeFileHandle parent, string name)
+    {
+        var descriptor = LibC.openat(Fd(parent), Bytes(name), LibC.O_PATH | LibC.O_NOFOLLOW | LibC.O_CLOEXEC);
+        return descriptor < 0 && Errno.Last == Errno.ENOENT ? null : Handle(descriptor, "open");
+    }
 
     /// <summary>Only for regular files and directories.</summary>
     public static SafeFileHandle OpenForReading(SafeFileHandle file)
@@ -36,7 +38,7 @@ internal static class TreeCalls
 
     public static TreeStatus StatusOf(SafeFileHandle file)
     {
-        Check(LibC.statx(Number(file), "", LibC.AT_EMPTY_PATH, LibC.STATX_BASIC_STATS, out var status),
+        Check(LibC.statx(Fd(file), "", LibC.AT_EMPTY_PATH, LibC.STATX_BASIC_STATS, out var status),
             "read the status");
         return TreeStatus.FromStatx(status);
     }
@@ -67,9 +69,11 @@ internal static class TreeCalls
     /// <summary>The next range with data at or after the offset; null if only a hole follows.</summary>
     public static (long Start, long End)? NextExtent(SafeFileHandle file, long offset)
     {
-        var start = LibC.lseek(Number(file), offset, SeekData);
-        var end = start < 0 ? -1 : LibC.lseek(Number(file), start, SeekHole);
-        return end >= 0 ? (start, end) : Errno.Last == Errno.ENXIO ? null : throw Failure("find the data");
+        var start = LibC.lseek(Fd(file), offset, SeekData);
+        var end = start < 0 ? -1 : LibC.lseek(Fd(file), start, SeekHole);
+        if (end >= 0)
+            return (start, end);
+        return Errno.Last == Errno.ENXIO ? null : throw Failure("find the data");
     }
 
     /// <summary>
@@ -85,11 +89,11 @@ internal static class TreeCalls
 
     /// <summary>Makes all pages clean, which write-protects their mappings.</summary>
     public static void WriteBack(SafeFileHandle file) =>
-        Check(LibC.sync_file_range(Number(file), 0, 0, WriteAndWait), "write back");
+        Check(LibC.sync_file_range(Fd(file), 0, 0, WriteAndWait), "write back");
 
     /// <summary>Only a hint: <see cref="FlushFileSystem"/> waits for the data, and reports errors.</summary>
     public static void BeginWriteBack(SafeFileHandle file) =>
-        _ = LibC.sync_file_range(Number(file), 0, 0, WriteWithoutWaiting);
+        _ = LibC.sync_file_range(Fd(file), 0, 0, WriteWithoutWaiting);
 
     /// <param name="readable">opened before the first write, because only later write errors are reported</param>
     public static void FlushFileSystem(SafeFileHandle readable) =>
@@ -97,38 +101,38 @@ internal static class TreeCalls
 
     /// <returns>false if the file system has no holes</returns>
     public static bool PunchHole(SafeFileHandle file, long offset, int length) =>
-        LibC.fallocate(Number(file), PunchAndKeepSize, offset, length) == 0
+        LibC.fallocate(Fd(file), PunchAndKeepSize, offset, length) == 0
         || (Errno.Last == Errno.EOPNOTSUPP ? false : throw Failure("punch a hole"));
 
     public static void CreateDirectory(SafeFileHandle parent, string name) =>
-        Check(LibC.mkdirat(Number(parent), Bytes(name), TreeStatus.OwnerAccess), "create the directory");
+        Check(LibC.mkdirat(Fd(parent), Bytes(name), TreeStatus.OwnerAccess), "create the directory");
 
     /// <returns>a new regular file, open for writing; null if the name exists, even as a dangling link</returns>
     public static SafeFileHandle? TryCreateFile(SafeFileHandle parent, string name)
     {
         const int Flags = LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL | LibC.O_CLOEXEC;
-        var descriptor = LibC.openat(Number(parent), Bytes(name), Flags, TreeStatus.OwnerAccess);
+        var descriptor = LibC.openat(Fd(parent), Bytes(name), Flags, TreeStatus.OwnerAccess);
         return descriptor < 0 && Errno.Last == Errno.EEXIST ? null : Handle(descriptor, "create the file");
     }
 
     /// <summary>Creates an empty regular file, a FIFO, a socket or a device.</summary>
     public static void CreateNode(SafeFileHandle parent, string name, uint type, ulong device) =>
-        Check(LibC.mknodat(Number(parent), Bytes(name), type | TreeStatus.OwnerAccess, device), "create the file");
+        Check(LibC.mknodat(Fd(parent), Bytes(name), type | TreeStatus.OwnerAccess, device), "create the file");
 
     public static void CreateSymbolicLink(SafeFileHandle parent, string name, string target) =>
-        Check(LibC.symlinkat(Bytes(target), Number(parent), Bytes(name)), "create the symbolic link");
+        Check(LibC.symlinkat(Bytes(target), Fd(parent), Bytes(name)), "create the symbolic link");
 
     public static void CreateHardLink(SafeFileHandle parent, string name, SafeFileHandle source, string original) =>
-        Check(LibC.linkat(Number(source), Bytes(original), Number(parent), Bytes(name), 0), "create the hard link");
+        Check(LibC.linkat(Fd(source), Bytes(original), Fd(parent), Bytes(name), 0), "create the hard link");
 
     public static string ReadLink(SafeFileHandle link, Span<byte> buffer) =>
-        Encoding.Latin1.GetString(buffer[..Check(LibC.readlinkat(Number(link), "", buffer, buffer.Length), "read")]);
+        Encoding.Latin1.GetString(buffer[..Check(LibC.readlinkat(Fd(link), "", buffer, buffer.Length), "read")]);
 
     public static void Unlink(SafeFileHandle parent, string name, bool isDirectory) =>
-        Check(LibC.unlinkat(Number(parent), Bytes(name), isDirectory ? LibC.AT_REMOVEDIR : 0), "delete");
+        Check(LibC.unlinkat(Fd(parent), Bytes(name), isDirectory ? LibC.AT_REMOVEDIR : 0), "delete");
 
     public static void SetOwner(SafeFileHandle file, uint user, uint group) =>
-        Check(LibC.fchownat(Number(file), "", user, group, LibC.AT_EMPTY_PATH), "set the owner");
+        Check(LibC.fchownat(Fd(file), "", user, group, LibC.AT_EMPTY_PATH), "set the owner");
 
     public static void SetMode(SafeFileHandle file, uint mode) =>
         Check(LibC.chmod(PathOf(file), mode & 0xfff), "set the mode");
@@ -150,11 +154,13 @@ internal static class TreeCalls
     }
 
     /// <returns>null if the attribute was removed meanwhile</returns>
-    public static byte[]? GetAttribute(SafeFileHandle file, string name, Span<byte> buffer) =>
-        LibC.getxattr(PathOf(file), Bytes(name), buffer, buffer.Length) is var length
-        && length < 0 && Errno.Last == Errno.ENODATA
-            ? null
-            : buffer[..Check(length, "read an extended attribute")].ToArray();
+    public static byte[]? GetAttribute(SafeFileHandle file, string name, Span<byte> buffer)
+    {
+        var length = LibC.getxattr(PathOf(file), Bytes(name), buffer, buffer.Length);
+        if (length < 0 && Errno.Last == Errno.ENODATA)
+            return null;
+        return buffer[..Check(length, "read an extended attribute")].ToArray();
+    }
 
     public static void SetAttribute(SafeFileHandle file, string name, byte[] value) =>
         Check(LibC.setxattr(PathOf(file), Bytes(name), value, value.Length, 0), "set an extended attribute");
@@ -172,9 +178,9 @@ internal static class TreeCalls
     private static int Reopen(SafeFileHandle file, int flags) =>
         LibC.openat(LibC.AT_FDCWD, Bytes(PathOf(file)), flags | LibC.O_CLOEXEC);
 
-    private static int Number(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
+    private static int Fd(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
 
     private static byte[] Bytes(string name) => Encoding.Latin1.GetBytes(name + '\0');
 
-    private static string PathOf(SafeFileHandle handle) => $"/proc/self/fd/{Number(handle)}";
+    private static string PathOf(SafeFileHandle handle) => $"/proc/self/fd/{Fd(handle)}";
 }

@@ -15,7 +15,8 @@ internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
 
 /// <summary>
 /// One pass over a tree that may be changing. It merges a sorted walk with the index of what the receiver has, writes
-/// the instructions that make the two equal, and writes the receiver's new index. Synchronous.
+/// the instructions that make the two equal, and writes the receiver's new index. A file is skipped if its stamp
+/// (inode, size, mtime and ctime) is unchanged. Synchronous.
 /// </summary>
 internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter output, TreePass pass) : IDisposable
 {
@@ -92,12 +93,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         var status = TreeCalls.StatusOf(file);
         _summary.Add(depth, name, status);
         var original = status.Type == TreeStatus.Directory ? null : EarlierNameOf(status);
-        var kind = original is not null ? TreeEntryKind.Link : status.Type switch
-        {
-            TreeStatus.Directory => TreeEntryKind.Directory,
-            TreeStatus.RegularFile => TreeEntryKind.File,
-            _ => TreeEntryKind.Special,
-        };
+        var kind = original is not null ? TreeEntryKind.Link : KindOf(status);
         if (old.Entry.Depth == depth && old.Entry.Name == name && old.Entry.Kind != kind)
             old.SkipSubtree();
         var isKnown = old.Entry.Depth == depth && old.Entry.Name == name;
@@ -107,9 +103,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             old.CopyEntry(index);
             return;
         }
-        var isReliable = !pass.IsFinal && (_tracksMappedWrites || kind != TreeEntryKind.File)
-            && status.Stamp.Changed.Seconds + (status.Stamp.Changed.Nanos / 1e9)
-                < (settled - DateTimeOffset.UnixEpoch).TotalSeconds;
+        var isReliable = IsStampReliable(status, kind, settled);
         TreeIndex.Write(index, new TreeEntry(depth, name, kind, isReliable ? status.Stamp : default));
         if (kind == TreeEntryKind.File)
             SendFile(file, status, isKnown, isReliable);
@@ -124,6 +118,24 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
             SendLink(original);
     }
 
+    private static TreeEntryKind KindOf(TreeStatus status) => status.Type switch
+    {
+        TreeStatus.Directory => TreeEntryKind.Directory,
+        TreeStatus.RegularFile => TreeEntryKind.File,
+        _ => TreeEntryKind.Special,
+    };
+
+    /// <summary>Whether any later change of the file would change its stamp, so that the next pass can trust it.
+    /// </summary>
+    private bool IsStampReliable(TreeStatus status, TreeEntryKind kind, DateTimeOffset settled)
+    {
+        if (pass.IsFinal || (!_tracksMappedWrites && kind == TreeEntryKind.File))
+            return false;
+        var changedAt = status.Stamp.Changed.Seconds + (status.Stamp.Changed.Nanos / 1e9);
+        return changedAt < (settled - DateTimeOffset.UnixEpoch).TotalSeconds;
+    }
+
+    /// <returns>the path under which a hard-linked file was first seen; null for its first name</returns>
     private string? EarlierNameOf(TreeStatus status)
     {
         if (status.Links < 2)
@@ -196,8 +208,8 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         for (long offset = 0; offset < size && TreeCalls.NextExtent(content, offset) is var (start, hole);)
             for (offset = start; offset < Math.Min(hole, size);)
             {
-                var wanted = Math.Min(Math.Min(hole, size) - offset, _buffer.Length - (offset % _buffer.Length));
-                var length = RandomAccess.Read(content, _buffer.AsSpan(0, (int)wanted), offset);
+                var toRead = Math.Min(Math.Min(hole, size) - offset, _buffer.Length - (offset % _buffer.Length));
+                var length = RandomAccess.Read(content, _buffer.AsSpan(0, (int)toRead), offset);
                 if (length == 0)
                     yield break; // truncated meanwhile
                 yield return new(offset, length, TreeWire.Hash(_buffer.AsSpan(0, length)));
@@ -209,17 +221,17 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
     /// <returns>whether the receiver has this block already</returns>
     private bool ConsumeOldBlocks(TreeBlock block)
     {
-        var (end, isThere) = (block.Offset + block.Length, false);
+        var (end, isPresent) = (block.Offset + block.Length, false);
         for (; old.Block is { } previous && previous.Offset < end; old.NextBlock())
         {
-            isThere |= previous == block;
+            isPresent |= previous == block;
             if (previous.Offset >= block.Offset && previous.Offset + previous.Length <= end)
                 continue;
             output.Write((byte)TreeOperation.Punch);
             output.Write(previous.Length);
             output.Write(previous.Offset);
         }
-        return isThere;
+        return isPresent;
     }
 
     private void Begin(TreeOperation operation, string name, int depth)
