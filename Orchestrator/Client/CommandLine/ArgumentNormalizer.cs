@@ -56,17 +56,17 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
             HelpRequested = true;
             return i;
         }
-        if (Globals is not null && GlobalOptions.MayFollowCommand(name) && Find(name) is null)
+        if (Globals is not null && IsGlobal(name))
         {
             Globals = Globals.With(name, equals < 0 ? ValueAfter(words, i, name) : word[(equals + 1)..]);
             return equals < 0 ? i + 1 : i;
         }
         var option = Find(name) ?? throw Unknown(name);
         if (equals >= 0)
-            return Take(option, word[(equals + 1)..], i);
+            return AddFlag(option, word[(equals + 1)..], i);
         return IsSwitch(option) || option.Arity.Equals(ArgumentArity.ZeroOrOne)
-            ? Take(option, "true", i)
-            : Take(option, ValueAfter(words, i, name), i + 1);
+            ? AddFlag(option, "true", i)
+            : AddFlag(option, ValueAfter(words, i, name), i + 1);
     }
 
     /// <summary>Reads combined short flags. Only the last one may take a value.</summary>
@@ -77,7 +77,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         {
             var name = "-" + word[at];
             var rest = word[(at + 1)..];
-            if (Globals is not null && GlobalOptions.MayFollowCommand(name) && Find(name) is null && !LacksDash(word))
+            if (Globals is not null && IsGlobal(name) && !LacksDash(word))
             {
                 Globals = Globals.With(name, rest.Length == 0 ? ValueAfter(words, i, name) : rest.TrimStart('='));
                 return rest.Length == 0 ? i + 1 : i;
@@ -86,17 +86,23 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
                 return name == "-h" ? RequestHelp(i) // the rest of the word may be a secret, as in -pPASSWORD
                     : throw Unknown(at == 1 ? name : $"{name} in {word[..(at + 1)]}", name);
             if (rest.StartsWith('='))
-                return Take(option, rest[1..], i);
+                return AddFlag(option, rest[1..], i);
             if (!IsSwitch(option))
-                return rest.Length > 0 ? Take(option, rest, i) : Take(option, ValueAfter(words, i, name), i + 1);
-            Take(option, "true", i);
+                return rest.Length > 0 ? AddFlag(option, rest, i) : AddFlag(option, ValueAfter(words, i, name), i + 1);
+            AddFlag(option, "true", i);
         }
         return i;
     }
 
     /// <summary><c>-name</c> is a mistyped <c>--name</c>, and not the namespace <c>ame</c>.</summary>
-    private bool LacksDash(string word) =>
-        "-" + word.Split('=')[0] is var name && (Find(name) is not null || GlobalOptions.MayFollowCommand(name));
+    private bool LacksDash(string word)
+    {
+        var name = "-" + word.Split('=')[0];
+        return Find(name) is not null || GlobalOptions.MayFollowCommand(name);
+    }
+
+    /// <summary>A global flag that may follow a command, unless the command has its own flag of that name.</summary>
+    private bool IsGlobal(string name) => GlobalOptions.MayFollowCommand(name) && Find(name) is null;
 
     private int RequestHelp(int i)
     {
@@ -104,7 +110,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         return i;
     }
 
-    private int Take(Option option, string value, int next)
+    private int AddFlag(Option option, string value, int next)
     {
         if (IsSwitch(option) && !bool.TryParse(value, out _))
             throw CliException.Usage($"{option.Name}={value}: use true or false", $"in \"swarmnet {path}\"");

@@ -13,7 +13,7 @@ public static class CliApplication
     /// <summary>Runs in the real process.</summary>
     /// <param name="hostCommands">commands of the host itself (daemon, …); not enumerated unless needed</param>
     /// <param name="examineHost">see <see cref="CliContext.ExamineHost"/></param>
-    /// <returns>one of <see cref="ExitCode"/>, or what the host command returns</returns>
+    /// <returns>one of <see cref="ExitCode"/>, or the host command's exit code</returns>
     public static async Task<int> RunAsync(
         string[] args, IEnumerable<Command> hostCommands, Func<Task<IReadOnlyList<FindingDto>>> examineHost,
         CancellationToken ct)
@@ -65,17 +65,17 @@ public static class CliApplication
         CliCommand command, FoundCommand found, GlobalOptions options, CliContext context, CancellationToken ct)
     {
         var words = options.Help ? ["--help"] : found.Rest;
-        var normal = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument)
+        var normalized = new ArgumentNormalizer(command, command.Path, command.StopsAtFirstArgument)
         {
             Globals = options,
         }.Read(words);
-        options = normal.Globals!;
-        if (normal.HelpRequested)
+        options = normalized.Globals!;
+        if (normalized.HelpRequested)
             return Task.FromResult(HelpWriter.WriteCommand(context.Out, command, found.Path, found.Aliases));
-        CheckCount(command, normal.Arguments.Count);
+        CheckCount(command, normalized.Arguments.Count);
         command.SetAction((parsed, token) => RunInContextsAsync(command, parsed, options, context, token));
         var parsing = command.ForwardsSignals ? context with { HandleSignals = false } : context;
-        return InvokeAsync(command, command.Path, normal, parsing, ct);
+        return InvokeAsync(command, command.Path, normalized, parsing, ct);
     }
 
     private static Task<int> RunInContextsAsync(
@@ -86,23 +86,26 @@ public static class CliApplication
             throw CliException.Usage(
                 $"the global --host and --namespace do not apply to \"swarmnet {command.Path}\"", null,
                 $"See: swarmnet {command.Path} --help");
-        if (words is ["context", _] or ["stack", "config"]
-                or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook]
-            && context.FixedAddress is null)
+        var worksWithoutDaemon = words is ["context", _] or ["stack", "config"]
+            or ["completion" or "manual" or "login" or "logout" or CompletionScripts.Hook];
+        if (worksWithoutDaemon && context.FixedAddress is null)
             return RunOnceAsync(options, context, needsDaemon: false);
         var names = new AddressSelection(options, context).ContextName().Split(',');
         if (names.Length == 1)
             return RunOnceAsync(options, context, needsDaemon: true);
-        return MultiContextRun.Supports(command.Path)
-            ? MultiContextRun.RunAsync(names, options, context, (one, own) => RunOnceAsync(one, own, needsDaemon: true))
-            : throw CliException.Usage(
+        if (!MultiContextRun.Supports(command.Path))
+            throw CliException.Usage(
                 $"\"swarmnet {command.Path}\" cannot run in several contexts", null, "Choose one with --context NAME.");
+        return MultiContextRun.RunAsync(
+            names, options, context, (globals, runContext) => RunOnceAsync(globals, runContext, needsDaemon: true));
 
-        async Task<int> RunOnceAsync(GlobalOptions globals, CliContext own, bool needsDaemon)
+        bool ActsOnOneHost(Invocation run) =>
+            command.ActsOnOneHost || (words[0] == "node" && run.Arguments.Contains("self"));
+
+        async Task<int> RunOnceAsync(GlobalOptions globals, CliContext runContext, bool needsDaemon)
         {
-            using var invocation = new Invocation(command, parsed, own, globals);
-            if (needsDaemon && invocation.Address.Target is { Hosts: [var first, _, ..] }
-                && (command.ActsOnOneHost || (words[0] == "node" && invocation.Arguments.Contains("self"))))
+            using var invocation = new Invocation(command, parsed, runContext, globals);
+            if (needsDaemon && invocation.Address.Target is { Hosts: [var first, _, ..] } && ActsOnOneHost(invocation))
                 throw CliException.Usage(
                     $"\"swarmnet {command.Path}\" acts on one host, but several managers are selected", null,
                     $"Use --context default for this host, or name a manager: --context NAME --host tcp://{first}");
@@ -131,16 +134,17 @@ public static class CliApplication
         }
         if (command.Subcommands.Count > 0 && words is [var typed, ..] && !typed.StartsWith('-'))
             throw CliException.Usage($"unknown command: swarmnet {path} {typed}", null, $"See: swarmnet {path} --help");
-        var normal = new ArgumentNormalizer(command, path, stopAtFirstArgument: false).Read(help ? ["--help"] : words);
-        return normal.HelpRequested
+        var normalized =
+            new ArgumentNormalizer(command, path, stopAtFirstArgument: false).Read(help ? ["--help"] : words);
+        return normalized.HelpRequested
             ? Task.FromResult(HelpWriter.WriteCommand(context.Out, command, path, aliases: []))
-            : InvokeAsync(command, path, normal, context with { HandleSignals = false }, ct);
+            : InvokeAsync(command, path, normalized, context with { HandleSignals = false }, ct);
     }
 
     private static Task<int> InvokeAsync(
-        Command command, string path, ArgumentNormalizer normal, CliContext context, CancellationToken ct)
+        Command command, string path, ArgumentNormalizer normalized, CliContext context, CancellationToken ct)
     {
-        var parsed = command.Parse(normal.Tokens, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        var parsed = command.Parse(normalized.Tokens, new ParserConfiguration { ResponseFileTokenReplacer = null });
         if (parsed.Errors.Count > 0)
             throw CliException.Usage(
                 parsed.Errors[0].Message, $"in \"swarmnet {path}\"", $"See: swarmnet {path} --help");
@@ -158,7 +162,7 @@ public static class CliApplication
     {
         if (count >= command.MinArguments && count <= command.MaxArguments)
             return;
-        var wanted = (command.MinArguments, command.MaxArguments) switch
+        var expected = (command.MinArguments, command.MaxArguments) switch
         {
             (_, 0) => "takes no arguments",
             var (min, max) when min == max => $"takes exactly {min} argument{(min == 1 ? "" : "s")}",
@@ -166,7 +170,7 @@ public static class CliApplication
             var (_, max) => $"takes at most {max} argument{(max == 1 ? "" : "s")}",
         };
         throw CliException.Usage(
-            $"\"swarmnet {command.Path}\" {wanted}, not {count}",
+            $"\"swarmnet {command.Path}\" {expected}, not {count}",
             $"Usage: swarmnet {command.Path} [OPTIONS] {command.Usage}".TrimEnd(),
             command.Examples.Count > 0 ? $"Example: {command.Examples[0]}" : null);
     }

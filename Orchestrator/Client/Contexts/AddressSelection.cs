@@ -41,14 +41,11 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
     {
         var name = ContextName();
         var saved = name == ContextStore.Default ? null : ContextStore.Of(context).Read(name);
-        var space = options.Namespace is { } flag ? GlobalOptions.CheckNamespace(flag, "in --namespace")
-            : Variable(GlobalOptions.NamespaceVariable) is { } variable
-                ? GlobalOptions.CheckNamespace(variable, $"in {GlobalOptions.NamespaceVariable}")
-                : saved?.Namespace is { } setting ? GlobalOptions.CheckNamespace(setting, $"in context {name}") : null;
-        return (context.FixedAddress ?? Connect(name, saved)) with { Namespace = space };
+        var ns = NamespaceOf(name, saved);
+        return (context.FixedAddress ?? Connect(name, saved)) with { Namespace = ns };
     }
 
-    /// <summary>A Docker engine, reached as Docker's client reaches it.</summary>
+    /// <summary>The address of a Docker engine, with the same TLS and SSH rules as Docker's client.</summary>
     /// <param name="certificates">the directory with ca.pem, cert.pem and key.pem; null for Docker's variables</param>
     /// <returns>the caller disposes its <see cref="ApiAddress.Transport"/></returns>
     public ApiAddress OfEngine(string text, string? certificates, string flag)
@@ -93,7 +90,26 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
 
     /// <summary>For the routes that need no credential.</summary>
     public static ApiAddress ForSignIn(string name, ClusterContext saved, TimeProvider clock) =>
-        Over(TargetOf(name, saved.WithoutCredential()) with { HealthPath = SignInClient.Root }, clock);
+        TlsAddress(TargetOf(name, saved.WithoutCredential()) with { HealthPath = SignInClient.Root }, clock);
+
+    private string? NamespaceOf(string name, ClusterContext? saved)
+    {
+        if (options.Namespace is { } flag)
+            return GlobalOptions.CheckNamespace(flag, "in --namespace");
+        if (Variable(GlobalOptions.NamespaceVariable) is { } variable)
+            return GlobalOptions.CheckNamespace(variable, $"in {GlobalOptions.NamespaceVariable}");
+        return saved?.Namespace is { } setting ? GlobalOptions.CheckNamespace(setting, $"in context {name}") : null;
+    }
+
+    /// <summary>Names the origin of the host list, for errors.</summary>
+    private string SourceOf(string name, ClusterContext? saved, string? hosts)
+    {
+        if (options.Host is not null)
+            return "--host";
+        if (saved is not null)
+            return $"context {name}";
+        return hosts is not null ? ApiAddress.Variable : $"the default address {ApiAddress.Default}";
+    }
 
     private ApiAddress Connect(string name, ClusterContext? saved)
     {
@@ -101,8 +117,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         var settings = saved ?? new ClusterContext { Hosts = [ApiAddress.Default] };
         if (hosts is not null)
             settings = settings with { Hosts = SplitHosts(hosts) };
-        List<string> sources = [options.Host is not null ? "--host" : saved is not null ? $"context {name}"
-            : hosts is not null ? ApiAddress.Variable : $"the default address {ApiAddress.Default}"];
+        List<string> sources = [SourceOf(name, saved, hosts)];
         settings = WithVariables(settings, name, sources);
         try
         {
@@ -115,14 +130,14 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
                     + "or unset these variables.");
         }
         if (settings.CaCertificate is not null)
-            return Over(WithCredential(TargetOf(saved is null ? null : name, settings), settings), context.Clock);
+            return TlsAddress(WithCredential(TargetOf(saved is null ? null : name, settings), settings), context.Clock);
         var address = ApiAddress.Parse(settings.Hosts[0]);
         return address.Ssh is { } ssh
             ? address with { Transport = ApiConnection.Through(() => context.StartSsh(ssh.Arguments)) }
             : address;
     }
 
-    /// <summary>A variable supplies only what the context lacks: it may be meant for another cluster.</summary>
+    /// <summary>A variable must not override a context's setting: it may be meant for another cluster.</summary>
     private ClusterContext WithVariables(ClusterContext settings, string name, List<string> sources)
     {
         if (Variable(CaVariable) is { } path)
@@ -183,7 +198,7 @@ internal sealed class AddressSelection(GlobalOptions options, CliContext context
         Context = name, Certificate = settings.Certificate, Key = settings.Key,
     };
 
-    private static ApiAddress Over(TlsTarget target, TimeProvider clock) =>
+    private static ApiAddress TlsAddress(TlsTarget target, TimeProvider clock) =>
         new ApiAddress(null, TlsTarget.ServerName) { Transport = ApiConnection.OverTls(target, clock) };
 
     private string? Variable(string name) => context.Variable(name) is { Length: > 0 } text ? text : null;

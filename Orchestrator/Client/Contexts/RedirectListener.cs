@@ -48,10 +48,7 @@ internal sealed class RedirectListener : IDisposable
             try
             {
                 var stream = connection.GetStream();
-                if ((await ReadHeadAsync(stream, limit.Token)).Split(' ', 3) is ["GET", var target, _]
-                    && target.Split('?', 2) is [Route, var text] && HttpUtility.ParseQueryString(text) is var parsed
-                    && parsed["state"] == state)
-                    query = parsed;
+                query = CallbackQuery(await ReadHeadAsync(stream, limit.Token), state);
                 await stream.WriteAsync(query is null
                     ? Response("404 Not Found", "This is not the login that swarmnet is waiting for.")
                     : Response("200 OK", "You can close this tab and return to the terminal."), limit.Token);
@@ -67,12 +64,25 @@ internal sealed class RedirectListener : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
+    /// <returns>null unless the request is a GET of the callback with the expected state</returns>
+    private static NameValueCollection? CallbackQuery(string head, string state)
+    {
+        if (head.Split(' ', 3) is not ["GET", var target, _] || target.Split('?', 2) is not [Route, var text])
+            return null;
+        var query = HttpUtility.ParseQueryString(text);
+        return query["state"] == state ? query : null;
+    }
+
     private static async Task<string> ReadHeadAsync(Stream stream, CancellationToken ct)
     {
         var (buffer, length) = (new byte[MaxRequestBytes], 0);
-        while (length < buffer.Length && buffer.AsSpan(0, length).IndexOf("\r\n\r\n"u8) < 0
-            && await stream.ReadAsync(buffer.AsMemory(length), ct) is var count and > 0)
+        while (length < buffer.Length && buffer.AsSpan(0, length).IndexOf("\r\n\r\n"u8) < 0)
+        {
+            var count = await stream.ReadAsync(buffer.AsMemory(length), ct);
+            if (count <= 0)
+                break;
             length += count;
+        }
         return Encoding.ASCII.GetString(buffer, 0, length);
     }
 

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>Computes a service's progress from an observation. Pure.</summary>
+/// <summary>
+/// Computes a service's progress from an observation. It groups the tasks by slot (by node for a global service), and
+/// the first task of each group, the desired one if there is any, determines the slot's state. Pure.
+/// </summary>
 internal static class ProgressEvaluator
 {
     private static readonly string[] Order =
@@ -20,15 +23,14 @@ internal static class ProgressEvaluator
     public static ServiceProgress Evaluate(Observation service)
     {
         // A replacement on a node that is down, or newer than the node list, still shows that its slot has not ended.
-        var replaced = service.Tasks.Where(task => !service.IsGlobal && IsWanted(task)).Select(task => task.Slot)
+        var replaced = service.Tasks.Where(task => !service.IsGlobal && IsDesired(task)).Select(task => task.Slot)
             .ToHashSet();
         var slots = service.Tasks
             .Where(task => Rank(task.State) >= 0 && Rank(task.DesiredState) >= 0 && Counts(service, task))
             .GroupBy(task => service.IsGlobal ? task.NodeId : task.Slot.ToString("D10", CultureInfo.InvariantCulture))
             .OrderBy(group => group.Key, StringComparer.Ordinal)
             .Select(DesiredTaskFirst)
-            .ToLookup(tasks => service.IsJob || IsWanted(tasks[0])
-                || (IsOver(service, tasks[0]) && !replaced.Contains(tasks[0].Slot)));
+            .ToLookup(tasks => IsCurrent(tasks[0]));
         var current = slots[true].ToList();
         var total = service.IsGlobal ? current.Count : service.Wanted;
         var shown = current.Select((tasks, i) => Describe(Label(service, tasks[0], i, total), service, tasks)).ToList();
@@ -38,22 +40,26 @@ internal static class ProgressEvaluator
         var done = current.Count(tasks => IsDone(service, tasks));
         return new ServiceProgress(shown, done, total)
         {
-            Failed = current.Count(tasks => IsOver(service, tasks[0]) && !IsDone(service, tasks)),
-            Leaving = service.Tasks.Count(task => !IsWanted(task) && IsActive(service, task))
+            Failed = current.Count(tasks => HasEnded(service, tasks[0]) && !IsDone(service, tasks)),
+            Leaving = service.Tasks.Count(task => !IsDesired(task) && IsActive(service, task))
                 + service.Former.Count(task => IsActive(service, task)),
         };
+
+        bool IsCurrent(ObservedTask first) =>
+            service.IsJob || IsDesired(first) || (HasEnded(service, first) && !replaced.Contains(first.Slot));
     }
 
     /// <summary>For a canary stage, in which the tasks of both revisions count.</summary>
     public static bool HasAllReplicas(Observation service)
     {
         var tasks = service.Tasks.Concat(service.Former).Where(task => Counts(service, task)).ToList();
-        var slots = tasks.Where(task => IsWanted(task) || IsOver(service, task)).DistinctBy(task => task.Slot).Count();
-        // An old task may stay in addition if the canaries fill the count.
-        var extra = service.Wanted > 0 && service.Tasks.Count(IsWanted) >= service.Wanted ? 1 : 0;
+        var slots = tasks.Where(task => IsDesired(task) || HasEnded(service, task))
+            .DistinctBy(task => task.Slot).Count();
+        // If the canaries alone reach the replica count, one old task may remain in addition.
+        var extra = service.Wanted > 0 && service.Tasks.Count(IsDesired) >= service.Wanted ? 1 : 0;
         return slots >= service.Wanted
-            && tasks.Where(IsWanted).DistinctBy(task => task.Slot).Count() <= service.Wanted + extra
-            && tasks.TrueForAll(task => IsWanted(task) ? Rank(task.State) >= Running : !IsActive(service, task));
+            && tasks.Where(IsDesired).DistinctBy(task => task.Slot).Count() <= service.Wanted + extra
+            && tasks.TrueForAll(task => IsDesired(task) ? Rank(task.State) >= Running : !IsActive(service, task));
     }
 
     /// <summary>Unfinished tasks on a down node are ignored: they get replaced. Finished ones still count.</summary>
@@ -63,27 +69,32 @@ internal static class ProgressEvaluator
 
     private static List<ObservedTask> DesiredTaskFirst(IEnumerable<ObservedTask> slot) =>
     [
-        .. slot.OrderBy(task => Rank(task.DesiredState)).ThenBy(task => IsWanted(task) ? Rank(task.State) : 0)
+        .. slot.OrderBy(task => Rank(task.DesiredState)).ThenBy(task => IsDesired(task) ? Rank(task.State) : 0)
             .ThenByDescending(task => task.CreatedAt),
     ];
 
-    private static bool IsWanted(ObservedTask task) =>
-        Rank(task.DesiredState) is var rank && rank >= 0 && rank <= Complete;
+    private static bool IsDesired(ObservedTask task) => IsAtMost(task.DesiredState, Complete);
 
     private static bool IsActive(Observation service, ObservedTask task) =>
-        service.Nodes.ContainsKey(task.NodeId) && Rank(task.State) is var rank && rank >= 0 && rank <= Running;
+        service.Nodes.ContainsKey(task.NodeId) && IsAtMost(task.State, Running);
+
+    private static bool IsAtMost(string state, int maxRank)
+    {
+        var rank = Rank(state);
+        return rank >= 0 && rank <= maxRank;
+    }
 
     /// <summary>
     /// The slot's last task has ended and gets no replacement. After a rollback, such a task may be a leftover of the
     /// restored spec. The slot has then not ended if a task of another spec still occupies it.
     /// </summary>
-    private static bool IsOver(Observation service, ObservedTask last) =>
+    private static bool HasEnded(Observation service, ObservedTask last) =>
         last is { DesiredState: "shutdown", State: "complete" or "failed" or "rejected" }
-        && !service.Former.Any(task => task.Slot == last.Slot && IsWanted(task));
+        && !service.Former.Any(task => task.Slot == last.Slot && IsDesired(task));
 
     private static bool IsDone(Observation service, List<ObservedTask> tasks) => service.IsJob
         ? tasks.Any(task => task.State == "complete")
-        : tasks[0].State == "running" || (tasks[0].State == "complete" && IsOver(service, tasks[0]));
+        : tasks[0].State == "running" || (tasks[0].State == "complete" && HasEnded(service, tasks[0]));
 
     /// <summary>Adds the slots that have no desired task, with the reasons why their last tasks ended.</summary>
     private static void AddMissing(List<SlotProgress> shown, List<string> reasons, int total)
@@ -101,7 +112,7 @@ internal static class ProgressEvaluator
         var current = tasks[0];
         if (IsDone(service, tasks))
             return new SlotProgress(label, service.IsJob ? "complete" : current.State, "");
-        if (IsOver(service, current))
+        if (HasEnded(service, current))
             return new SlotProgress(label, "ended", Failures(null, tasks));
         return new SlotProgress(
             label, current.State, current.Reason.Length > 0 ? current.Reason : Failures(current, tasks));

@@ -52,7 +52,10 @@ internal static class RepositoryFlags
     {
         try
         {
-            return path.Length == 0 ? "" : SavedText.Decode(run.Context.ReadFile(path)) is { Length: > 0 } text ? text
+            if (path.Length == 0)
+                return "";
+            return SavedText.Decode(run.Context.ReadFile(path)) is { Length: > 0 } text
+                ? text
                 : throw new FormatException("the file is empty");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException)

@@ -9,7 +9,7 @@ internal static class RunProgress
     private const int BarWidth = 20;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan CancelLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CancelTimeout = TimeSpan.FromSeconds(30);
 
     public static async Task<int> FollowAsync(
         Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
@@ -25,7 +25,9 @@ internal static class RunProgress
     public static async Task<int> WaitAsync(
         Invocation run, string volume, BackupResponseDto started, CancellationToken ct)
     {
-        var (open, code, shown) = (started.Runs.Select(one => one.Id).ToHashSet(), ExitCode.Ok, "");
+        var pending = started.Runs.Select(backup => backup.Id).ToHashSet();
+        var exitCode = ExitCode.Ok;
+        var shown = "";
         var redraws = run.Context is { ErrorIsTerminal: true, IsDumb: false };
         var erase = redraws ? "\r\e[K" : "";
         var runs = started.Runs.ToList();
@@ -35,47 +37,49 @@ internal static class RunProgress
         };
         await poller.UntilAsync(async () =>
         {
-            runs = [.. (await run.Api.ListBackupRunsAsync(volume, ct)).Where(one => open.Contains(one.Id))];
+            runs = [.. (await run.Api.ListBackupRunsAsync(volume, ct)).Where(backup => pending.Contains(backup.Id))];
             run.Error.Write(erase);
-            if (runs.Count < open.Count)
+            if (runs.Count < pending.Count)
                 throw new CliException(ExitCode.Failed, "the run is gone, because its policy was removed");
             foreach (var ended in runs.Where(HasEnded))
-                if (open.Remove(ended.Id) && !Report(run, ended))
-                    code = ExitCode.Failed;
-            if (runs.Where(one => open.Contains(one.Id)).MinBy(one => one.Waiting is not null) is not { } current)
+                if (pending.Remove(ended.Id) && !Report(run, ended))
+                    exitCode = ExitCode.Failed;
+            // Shows the progress of one run, and prefers a run that is not waiting.
+            var current = runs.Where(backup => pending.Contains(backup.Id)).MinBy(backup => backup.Waiting is not null);
+            if (current is null)
                 return true;
             var line = $"{NameOf(current)}: {StepOf(current)}";
             if (redraws)
-                run.Error.Write(Fitted(line + BarOf(current), run.Context.TerminalSize().Width));
+                run.Error.Write(Truncate(line + BarOf(current), run.Context.TerminalSize().Width));
             else if (line != shown)
                 run.Error.WriteLine(shown = line);
             return false;
         }, ct);
-        return code;
+        return exitCode;
     }
 
-    /// <summary>Waits for cancelled restores, whose warnings say whether they left partial data.</summary>
+    /// <summary>Cancels the runs. Waits for restores, whose warnings report any partial data.</summary>
     public static async Task CancelAsync(Invocation run, string volume, CancellationToken ct)
     {
-        var open = (await run.Api.ListBackupRunsAsync(volume, ct))
-            .Where(one => one.Operation == "restore" && !HasEnded(one)).Select(one => one.Id).ToHashSet();
+        var pending = (await run.Api.ListBackupRunsAsync(volume, ct))
+            .Where(entry => entry.Operation == "restore" && !HasEnded(entry)).Select(entry => entry.Id).ToHashSet();
         await run.Api.CancelBackupRunsAsync(volume, ct);
-        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine) { Limit = CancelLimit };
-        if (open.Count > 0 && !await poller.UntilAsync(ReportEndedAsync, ct))
+        var poller = new Poller(run.Context.Clock, PollInterval, run.Error.WriteLine) { Limit = CancelTimeout };
+        if (pending.Count > 0 && !await poller.UntilAsync(ReportEndedAsync, ct))
             run.Error.WriteLine("Warning: the end of the restore is not confirmed. A dump may be partly restored.");
 
         async Task<bool> ReportEndedAsync()
         {
             foreach (var ended in (await run.Api.ListBackupRunsAsync(volume, ct)).Where(HasEnded))
-                if (open.Remove(ended.Id) && ended.Warning is { } warning)
+                if (pending.Remove(ended.Id) && ended.Warning is { } warning)
                     run.Error.WriteLine($"Warning: {warning}.");
-            return open.Count == 0;
+            return pending.Count == 0;
         }
     }
 
     private static bool HasEnded(BackupRunDto run) => run.Phase is BackupRunDto.Succeeded or BackupRunDto.Failed;
 
-    /// <returns>whether it succeeded</returns>
+    /// <returns>whether the run succeeded</returns>
     private static bool Report(Invocation run, BackupRunDto ended)
     {
         if (ended.Warning is { } warning)
@@ -130,5 +134,5 @@ internal static class RunProgress
         return $" [{filled,-BarWidth}] {Amounts.OfBytes(run.BytesDone)} of {Amounts.OfBytes(run.BytesTotal)}";
     }
 
-    private static string Fitted(string line, int width) => line[..Math.Clamp(width - 1, 0, line.Length)];
+    private static string Truncate(string line, int width) => line[..Math.Clamp(width - 1, 0, line.Length)];
 }

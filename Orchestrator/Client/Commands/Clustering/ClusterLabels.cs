@@ -47,15 +47,12 @@ internal static class ClusterLabels
         var before = spec.Labels;
         spec.Labels = OptionFlags.Apply(run, ServiceOptions.Strategy, spec.Labels);
         UsageWeightsFlag.Apply(run, spec);
-        if (run.Parse("--overcommit", ParseShare) is { } share)
+        if (run.Parse("--overcommit", ParseOvercommit) is { } fraction)
             spec.Labels = KeyValues.With(
-                spec.Labels, $"{LabelNames.Overcommit}={share.ToString(CultureInfo.InvariantCulture)}");
-        foreach (var (flag, label) in ((string, string)[])[
-            (Suspect, LabelNames.SuspectAfter), (Down, LabelNames.DownAfter), (Reschedule, LabelNames.RescheduleAfter)])
-            if (run.Text(flag) is { } time)
-                spec.Labels = KeyValues.With(
-                    spec.Labels, $"{label}={(flag == Reschedule && time == "never" ? time
-                        : DurationSyntax.Format(run.Read(flag, time, DurationSyntax.ParseNanoseconds)))}");
+                spec.Labels, $"{LabelNames.Overcommit}={fraction.ToString(CultureInfo.InvariantCulture)}");
+        ApplyTimeout(run, spec, Suspect, LabelNames.SuspectAfter);
+        ApplyTimeout(run, spec, Down, LabelNames.DownAfter);
+        ApplyTimeout(run, spec, Reschedule, LabelNames.RescheduleAfter);
         spec.Labels = OptionFlags.Apply(run, ServiceOptions.VolumeFailover, spec.Labels);
         if (run.Has(MemoryEvictionFlag.Name))
             spec.Labels = KeyValues.With(
@@ -63,9 +60,19 @@ internal static class ClusterLabels
         return !ReferenceEquals(before, spec.Labels);
     }
 
-    private static decimal ParseShare(string text) =>
-        decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var share)
-            && share <= MaxOvercommit
-            ? share
+    private static void ApplyTimeout(Invocation run, SwarmSpecDto spec, string flag, string label)
+    {
+        if (run.Text(flag) is not { } text)
+            return;
+        var value = flag == Reschedule && text == "never"
+            ? text
+            : DurationSyntax.Format(run.Read(flag, text, DurationSyntax.ParseNanoseconds));
+        spec.Labels = KeyValues.With(spec.Labels, $"{label}={value}");
+    }
+
+    private static decimal ParseOvercommit(string text) =>
+        decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var fraction)
+            && fraction <= MaxOvercommit
+            ? fraction
             : throw new FormatException($"expected a number from 0 to {MaxOvercommit}, such as 0.1");
 }

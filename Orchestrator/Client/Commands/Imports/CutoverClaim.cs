@@ -4,27 +4,29 @@ using Orchestrator.Client.Commands.Imports.Planning;
 namespace Orchestrator.Client.Commands.Imports;
 
 /// <summary>
-/// Lets one command at a time move a service. A newer command takes the service over, and the older one fails at its
-/// next step, so a killed command leaves no lock behind. Swarm's version check makes each step atomic.
+/// Lets one command at a time move a service. A command claims the service by storing itself as the record's owner.
+/// A newer command takes the service over, and the older one fails at its next step, so a killed command leaves no
+/// lock behind. Swarm's version check makes each step atomic.
 /// </summary>
 internal static class CutoverClaim
 {
-    /// <summary>A command's first change of a service. It fails if the plan was made for another state.</summary>
+    /// <summary>Applies a command's first change to a service. Fails if the service changed after planning.</summary>
     public static Task ClaimAsync(
         this OldSwarmClient old, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
         old.ChangeServiceAsync(service.Id, spec =>
         {
-            var now = new OldService(service.Current, spec);
-            return now.Record?.Owner != service.Record?.Owner || now.Record?.Phase != service.Record?.Phase
-                ? throw Lost(service)
-                : JsonNode.DeepEquals(now.Original, service.Original) ? Sign(service, change(spec))
-                : throw new CliException(ExitCode.Conflict, $"Swarm service {service.Name} has just been changed");
+            var current = new OldService(service.Current, spec);
+            if (current.Record?.Owner != service.Record?.Owner || current.Record?.Phase != service.Record?.Phase)
+                throw Lost(service);
+            if (!JsonNode.DeepEquals(current.Original, service.Original))
+                throw new CliException(ExitCode.Conflict, $"Swarm service {service.Name} has just been changed");
+            return Claim(service, change(spec));
         }, ct);
 
     public static Task ChangeClaimedAsync(
         this OldSwarmClient old, OldService service, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
         old.ChangeServiceAsync(
-            service.Id, spec => IsClaimed(service, spec) ? Sign(service, change(spec)) : throw Lost(service), ct);
+            service.Id, spec => IsClaimed(service, spec) ? Claim(service, change(spec)) : throw Lost(service), ct);
 
     public static async Task<bool> IsClaimedAsync(this OldSwarmClient old, OldService service, CancellationToken ct) =>
         IsClaimed(service, await old.ReadSpecAsync(service.Id, ct));
@@ -44,7 +46,7 @@ internal static class CutoverClaim
     private static bool IsClaimed(OldService service, JsonObject spec) =>
         CutoverRecord.Of(spec)?.Owner == service.Current.Version.Index;
 
-    private static JsonObject Sign(OldService service, JsonObject spec) => CutoverRecord.Of(spec) is { } record
+    private static JsonObject Claim(OldService service, JsonObject spec) => CutoverRecord.Of(spec) is { } record
         ? (record with { Owner = service.Current.Version.Index }).Store(spec)
         : spec;
 }

@@ -4,7 +4,7 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Has swarmnet's managers validate and place each service, before Swarm stops any.</summary>
+/// <summary>Validates and places each service in a dry run on swarmnet's managers, before Swarm stops any.</summary>
 internal static class ManagerCheck
 {
     /// <summary>The spec with swarmnet's ids, without the secrets and configs that do not exist yet.</summary>
@@ -23,50 +23,61 @@ internal static class ManagerCheck
         var findings = new List<ImportFinding>();
         foreach (var move in plan.Services.Where(move => cluster.Service(move.Old.Name) is null))
         {
-            var subject = $"service {move.Old.Name}";
             try
             {
-                var spec = Known(move, cluster);
-                var placement = await run.Api.PlanPlacementAsync(spec, ct);
-                if (move.DataHosts.Count > 0 && !move.Old.IsHandedOver)
-                    placement = await run.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
-                if (checksPlacement && move.Old.IsGlobal && placement.Tasks > move.Record.Running
-                    && TaskStorage.Of(move.Old, cluster).Any(one => one is { IsOnHost: true, Mount.ReadOnly: false }))
-                    findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
-                        + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
-                if (!checksPlacement || move.Old.IsHandedOver)
-                    continue;
-                // The total also fits if all tasks go to some of the hosts, where they would share a copy.
-                foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && move.Record.Running > 0))
-                    if (await run.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } refused)
-                        findings.Add(ImportFinding.Blocker(
-                            subject, $"no task fits on {host}, where some of its data is: {refused.Next.Reason}"));
-                var wanted = move.Old.IsGlobal ? move.Record.Running : placement.Tasks;
-                if (placement.Placed >= Math.Min(wanted, move.Record.Running))
-                    continue;
-                var text = $"only {placement.Placed} of {wanted} tasks fit on " + (move.DataHosts.Count > 0
-                    ? $"{ImportScene.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");
-                findings.Add(move.DataHosts.Count > 0 || placement.Tasks == 0
-                    ? ImportFinding.Blocker(subject, $"{text}: {placement.Next.Reason}")
-                    : ImportFinding.Warning(ImportRisks.Placement, subject, $"{text}: {placement.Next.Reason}"));
+                await CheckAsync(run, cluster, move, checksPlacement, findings, ct);
             }
             catch (CliException e) when (e.Status is 400 or 403 or 404 or 409 or 501)
             {
-                findings.Add(ImportFinding.Blocker(subject, $"swarmnet refuses it: {e.Message}"));
+                findings.Add(ImportFinding.Blocker($"service {move.Old.Name}", $"swarmnet refuses it: {e.Message}"));
             }
         }
         return findings;
     }
 
-    private static ServiceSpecDto Known(ServiceMove move, NewCluster cluster)
+    private static async Task CheckAsync(
+        Invocation run, NewCluster cluster, ServiceMove move, bool checksPlacement, List<ImportFinding> findings,
+        CancellationToken ct)
+    {
+        var subject = $"service {move.Old.Name}";
+        var spec = WithExistingObjects(move, cluster);
+        var placement = await run.Api.PlanPlacementAsync(spec, ct);
+        if (move.DataHosts.Count > 0 && !move.Old.IsHandedOver)
+            placement = await run.Api.PlanPlacementAsync(OnDataHosts(spec, move.DataHosts), ct);
+        if (!checksPlacement)
+            return;
+        if (move.Old.IsGlobal && placement.Tasks > move.Record.Running && WritesToHost(move.Old, cluster))
+            findings.Add(ImportFinding.Warning(ImportRisks.Placement, subject, "it would run on "
+                + $"{placement.Tasks} nodes instead of {move.Record.Running}, on some with empty or old data"));
+        if (move.Old.IsHandedOver)
+            return;
+        // Check each host too: all tasks might fit on only some of the hosts, where they would share a copy.
+        foreach (var host in move.DataHosts.Where(_ => move.DataHosts.Count > 1 && move.Record.Running > 0))
+            if (await run.Api.PlanPlacementAsync(OnDataHosts(spec, [host]), ct) is { Placed: 0 } refused)
+                findings.Add(ImportFinding.Blocker(
+                    subject, $"no task fits on {host}, where some of its data is: {refused.Next.Reason}"));
+        var desired = move.Old.IsGlobal ? move.Record.Running : placement.Tasks;
+        if (placement.Placed >= Math.Min(desired, move.Record.Running))
+            return;
+        var text = $"only {placement.Placed} of {desired} tasks fit on " + (move.DataHosts.Count > 0
+            ? $"{ImportScene.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");
+        findings.Add(move.DataHosts.Count > 0 || placement.Tasks == 0
+            ? ImportFinding.Blocker(subject, $"{text}: {placement.Next.Reason}")
+            : ImportFinding.Warning(ImportRisks.Placement, subject, $"{text}: {placement.Next.Reason}"));
+    }
+
+    private static bool WritesToHost(OldService service, NewCluster cluster) =>
+        TaskStorage.Of(service, cluster).Any(storage => storage is { IsOnHost: true, Mount.ReadOnly: false });
+
+    private static ServiceSpecDto WithExistingObjects(ServiceMove move, NewCluster cluster)
     {
         var spec = WithIds(move.Spec, cluster);
         spec.TaskTemplate!.Networks =
-            [.. spec.TaskTemplate.Networks!.Where(one => cluster.Networks.Any(known => known.Name == one.Target))];
+            [.. spec.TaskTemplate.Networks!.Where(net => cluster.Networks.Any(known => known.Name == net.Target))];
         return spec;
     }
 
-    /// <summary>A constraint stands in for the volumes, which are not bound yet.</summary>
+    /// <summary>Replaces the mounts with a constraint, because the volumes are not bound to their nodes yet.</summary>
     private static ServiceSpecDto OnDataHosts(ServiceSpecDto spec, IReadOnlyList<string> hosts)
     {
         var task = spec.TaskTemplate!;

@@ -6,7 +6,10 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>The part of an <c>apply</c> or <c>delete</c> in one namespace, checked but not yet sent.</summary>
+/// <summary>
+/// The part of an <c>apply</c> or <c>delete</c> in one namespace, checked but not yet sent. Applied objects are stored
+/// as configs. An origin is an object's <c>Kind/name</c>, and a claim is a PersistentVolumeClaim.
+/// </summary>
 internal sealed class AppliedNamespace
 {
     private readonly Dictionary<string, StoredObject> _stored;
@@ -14,7 +17,7 @@ internal sealed class AppliedNamespace
     private AppliedNamespace(StackState state)
     {
         State = state;
-        _stored = StoredObject.In(state).ToDictionary(one => one.Origin, StringComparer.Ordinal);
+        _stored = StoredObject.In(state).ToDictionary(obj => obj.Origin, StringComparer.Ordinal);
     }
 
     public StackState State { get; }
@@ -31,29 +34,32 @@ internal sealed class AppliedNamespace
     private Func<Manifest, bool> Uses { get; init; } = _ => false;
 
     /// <summary>
-    /// Sorts objects into namespaces. One that belongs to no namespace in Kubernetes, such as a PersistentVolume, goes
-    /// to the namespaces of the others, where it is translated with them. Skipped Helm hooks go nowhere.
+    /// Groups objects by namespace. A cluster-wide object, such as a PersistentVolume, is added to the namespace of
+    /// every other object, and is translated there. Skipped Helm hooks are omitted.
     /// </summary>
     public static ILookup<string, Manifest> Group(Invocation run, string current, IReadOnlyList<Manifest> manifests)
     {
-        manifests = [.. manifests.Where(one => !IsSkippedHook(one))];
-        var own = manifests.Where(one => !KubeKind.Of(one).IsClusterWide).ToList();
-        if (run.Globals.Namespace is { } flag && own.Find(one => NamespaceOf(one) != flag) is { } other)
+        manifests = [.. manifests.Where(obj => !IsSkippedHook(obj))];
+        var namespaced = manifests.Where(obj => !KubeKind.Of(obj).IsClusterWide).ToList();
+        if (run.Globals.Namespace is { } flag && namespaced.Find(obj => NamespaceOf(obj) != flag) is { } other)
             throw CliException.Usage(
                 $"{KubeName.Of(other)} is in namespace {other.Namespace}, which does not match --namespace {flag}",
                 $"at {other.Place}", "Remove the flag, or the namespace in the file.");
-        var all = own.Select(NamespaceOf).DefaultIfEmpty(current).Distinct().ToList();
-        return manifests
-            .SelectMany(
-                one => KubeKind.Of(one) == KubeKind.Namespace ? [one.Name]
-                    : KubeKind.Of(one).IsClusterWide ? all : [NamespaceOf(one)],
-                (one, space) => (one, space))
-            .ToLookup(pair => pair.space, pair => pair.one, StringComparer.Ordinal);
+        var all = namespaced.Select(NamespaceOf).DefaultIfEmpty(current).Distinct().ToList();
+        return manifests.SelectMany(TargetsOf, (manifest, ns) => (manifest, ns))
+            .ToLookup(pair => pair.ns, pair => pair.manifest, StringComparer.Ordinal);
 
-        string NamespaceOf(Manifest one) => one.Namespace.Length > 0 ? one.Namespace : current;
+        IEnumerable<string> TargetsOf(Manifest manifest)
+        {
+            if (KubeKind.Of(manifest) == KubeKind.Namespace)
+                return [manifest.Name];
+            return KubeKind.Of(manifest).IsClusterWide ? all : [NamespaceOf(manifest)];
+        }
+
+        string NamespaceOf(Manifest obj) => obj.Namespace.Length > 0 ? obj.Namespace : current;
     }
 
-    /// <summary>Helm creates it only for a test, a rollback or a removal, so the translator leaves it out.</summary>
+    /// <summary>Whether it is a Helm hook only for tests, rollbacks or removals, which the translator omits.</summary>
     public static bool IsSkippedHook(Manifest manifest) =>
         ((manifest.Body.Find("metadata") as YamlMap)?.Find("annotations") as YamlMap)?.Find(Manifest.HookAnnotation)
             is YamlText { IsNull: false, Text: var events }
@@ -63,35 +69,35 @@ internal sealed class AppliedNamespace
     /// <summary>The origins of stored objects, and of those that an interrupted command created but did not store.
     /// </summary>
     public static IReadOnlySet<string> OriginsIn(StackState state) => LiveOrigins(state)
-        .Concat(StoredObject.In(state).Select(one => one.Origin)).ToHashSet(StringComparer.Ordinal);
+        .Concat(StoredObject.In(state).Select(obj => obj.Origin)).ToHashSet(StringComparer.Ordinal);
 
     public static async Task<AppliedNamespace> PreviewApplyAsync(
-        Invocation run, TargetNamespaces targets, string space, IReadOnlyList<Manifest> given, CancellationToken ct)
+        Invocation run, TargetNamespaces targets, string ns, IReadOnlyList<Manifest> given, CancellationToken ct)
     {
-        var isDefined = given.Any(one => KubeKind.Of(one) == KubeKind.Namespace);
-        var state = await targets.ReadStateAsync(space, isDefined, ct);
-        var steps = ComposeFiles.Read(run, () => new ApplySteps(space, state, given, []), areManifests: true);
-        ComposeFiles.Tell(run, steps.NewWarnings(given.Select(one => one.Place.Source)));
+        var isDefined = given.Any(obj => KubeKind.Of(obj) == KubeKind.Namespace);
+        var state = await targets.ReadStateAsync(ns, isDefined, ct);
+        var steps = ComposeFiles.Read(run, () => new ApplySteps(ns, state, given, []), areManifests: true);
+        ComposeFiles.Tell(run, steps.NewWarnings(given.Select(obj => obj.Place.Source)));
         var records = new Dictionary<string, TaskFileSpecDto>(StringComparer.Ordinal);
         // A stored Namespace would keep its namespace from being removed.
-        foreach (var one in given.Where(one => KubeKind.Of(one) != KubeKind.Namespace))
-            if ((records[KubeName.Of(one).Origin] = StoredObject.RequestFor(one)).Data?.Length
+        foreach (var obj in given.Where(obj => KubeKind.Of(obj) != KubeKind.Namespace))
+            if ((records[KubeName.Of(obj).Origin] = StoredObject.RequestFor(obj)).Data?.Length
                 >= TaskFileSpecDto.ConfigBytes)
                 throw CliException.Usage(
-                    $"{KubeName.Of(one)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
-                    $"at {one.Place}");
+                    $"{KubeName.Of(obj)} is too large: it must be smaller than {TaskFileSpecDto.ConfigBytes} bytes",
+                    $"at {obj.Place}");
         return new AppliedNamespace(state)
         {
-            Step = await CheckAsync(targets, space, state, steps, ct), Records = records, Forgotten = steps.Gone,
+            Step = await CheckAsync(targets, ns, state, steps, ct), Records = records, Forgotten = steps.Gone,
             Uses = steps.Uses,
         };
     }
 
-    /// <summary>Each namespace is translated alone, so the translator does not see another's claims.</summary>
-    public static void RefuseSharedVolumes(IReadOnlyList<AppliedNamespace> spaces, IEnumerable<Manifest> given)
+    /// <summary>Needed because each namespace is translated alone, without the claims of the others.</summary>
+    public static void RefuseSharedVolumes(IReadOnlyList<AppliedNamespace> parts, IEnumerable<Manifest> given)
     {
-        foreach (var volume in given.Where(one => spaces.Count > 1 && KubeKind.Of(one) == KubeKind.PersistentVolume))
-            if (spaces.Where(space => space.Uses(volume)).Select(space => space.Step.Name).ToList()
+        foreach (var volume in given.Where(obj => parts.Count > 1 && KubeKind.Of(obj) == KubeKind.PersistentVolume))
+            if (parts.Where(ns => ns.Uses(volume)).Select(ns => ns.Step.Name).ToList()
                 is [_, _, ..] users)
                 throw new CliException(
                     ExitCode.Conflict,
@@ -101,27 +107,27 @@ internal sealed class AppliedNamespace
                     + "the others.");
     }
 
-    /// <param name="deleted">origins</param>
+    /// <param name="deleted">the origins of the objects to delete</param>
     public static async Task<AppliedNamespace> PreviewDeleteAsync(
-        TargetNamespaces targets, string space, StackState state, IReadOnlyCollection<string> deleted,
+        TargetNamespaces targets, string ns, StackState state, IReadOnlyCollection<string> deleted,
         CancellationToken ct)
     {
         ApplySteps steps;
         try
         {
-            steps = new ApplySteps(space, state, [], deleted);
+            steps = new ApplySteps(ns, state, [], deleted);
         }
         catch (ComposeException e)
         {
             throw StackConflicts.StillNeeded(e.Problems.Where(problem => problem.IsError)
                 .Select(problem => $"{problem.Place.Source.Name} would become invalid: {problem.Text}"));
         }
-        // Otherwise they only say that objects have lost their users.
+        // If no service changes, the warnings would only report objects that have become unused.
         if (!steps.Plan.Services.IsEmpty)
-            ComposeFiles.Tell(targets.In(space), steps.NewWarnings([]));
+            ComposeFiles.Tell(targets.In(ns), steps.NewWarnings([]));
         return new AppliedNamespace(state)
         {
-            Step = await CheckAsync(targets, space, state, steps, ct),
+            Step = await CheckAsync(targets, ns, state, steps, ct),
             Records = ImmutableDictionary<string, TaskFileSpecDto>.Empty,
             Forgotten = steps.Gone.Union(deleted),
         };
@@ -131,14 +137,14 @@ internal sealed class AppliedNamespace
     /// Stores the objects last. If the requests are sent one by one, the same command therefore computes the same
     /// differences after an interruption, and completes it.
     /// </summary>
-    public static async Task DeployAsync(IReadOnlyList<AppliedNamespace> spaces, bool isDryRun, CancellationToken ct)
+    public static async Task DeployAsync(IReadOnlyList<AppliedNamespace> parts, bool isDryRun, CancellationToken ct)
     {
         var deployment = new StackDeployment(
-            [.. spaces.Select(space => space.Step)], TextWriter.Null, spaces.SelectMany(space => space.Writes()))
+            [.. parts.Select(ns => ns.Step)], TextWriter.Null, parts.SelectMany(ns => ns.Writes()))
         {
-            Basis = isDryRun || spaces.Count == 0
+            Basis = isDryRun || parts.Count == 0
                 ? null
-                : await spaces[0].Step.Existing.Api.GetDeploymentBasisAsync(ct),
+                : await parts[0].Step.Existing.Api.GetDeploymentBasisAsync(ct),
         };
         await deployment.ValidateAsync(isDryRun, ct);
         if (!isDryRun)
@@ -153,7 +159,7 @@ internal sealed class AppliedNamespace
             RemovedNames = [.. Step.Steps.RemovedNames.Union(names)],
         };
 
-    /// <returns>kubectl's word for what happens to a given object</returns>
+    /// <returns>the result as kubectl prints it: created, configured or unchanged</returns>
     public string OutcomeOf(KubeName name)
     {
         if (name.Kind == KubeKind.Namespace)
@@ -161,30 +167,35 @@ internal sealed class AppliedNamespace
         var stored = Forgotten.Contains(name.Origin) ? null : _stored.GetValueOrDefault(name.Origin);
         if (stored is null && !LiveOrigins(State).Contains(name.Origin))
             return "created";
+        return stored?.Has(Records[name.Origin]) == true && !HasChanges(name) ? "unchanged" : "configured";
+    }
+
+    /// <summary>Whether the command changes a service, file, backup policy or quota of this object.</summary>
+    private bool HasChanges(KubeName name)
+    {
         var steps = Step.Steps;
         var changed = steps.Services.Where(step => step.IsChange).Select(step => step.Wanted.Labels)
             .Concat(steps.Names.Where(step => step.IsChange).Select(step => step.Wanted.Labels))
             .Concat(steps.Secrets.Concat(steps.Configs).Where(step => step.Kind != FileStepKind.None)
                 .Select(step => step.Wanted?.Labels));
-        return stored?.Has(Records[name.Origin]) == true && !changed.Select(StackNames.OriginOf).Contains(name.Origin)
-            && !Step.Plan.Backups.Any(
-                backup => backup.Origin == name.Origin && steps.Backups.Any(step => step.Wanted == backup.Policy))
-            && (name.Kind != KubeKind.ResourceQuota || Step.Quota is null)
-            ? "unchanged"
-            : "configured";
+        if (changed.Select(StackNames.OriginOf).Contains(name.Origin))
+            return true;
+        var changesBackup = Step.Plan.Backups.Any(
+            backup => backup.Origin == name.Origin && steps.Backups.Any(step => step.Wanted == backup.Policy));
+        return changesBackup || (name.Kind == KubeKind.ResourceQuota && Step.Quota is not null);
     }
 
     private static async Task<NamespaceStep> CheckAsync(
-        TargetNamespaces targets, string space, StackState state, ApplySteps steps, CancellationToken ct)
+        TargetNamespaces targets, string ns, StackState state, ApplySteps steps, CancellationToken ct)
     {
         if (steps.Rebound.ToList() is [_, ..] rebound)
-            throw targets.In(space).Hints.Apply(StackConflicts.OtherData(rebound));
+            throw targets.In(ns).Hints.Apply(StackConflicts.OtherData(rebound));
         if (steps.MissingPolicies.ToList() is [_, ..] policies)
             throw new CliException(
                 ExitCode.Conflict, "an applied NetworkPolicy is invalid, so nothing was sent",
                 string.Join('\n', policies), "Apply a corrected NetworkPolicy, or delete it.");
-        state = await state.CompareSecretsAsync(targets.In(space), steps.Plan, ct);
-        return await targets.CheckAsync(space, steps.Quota, steps.Plan, state, steps.Between(state), ct);
+        state = await state.CompareSecretsAsync(targets.In(ns), steps.Plan, ct);
+        return await targets.CheckAsync(ns, steps.Quota, steps.Plan, state, steps.Between(state), ct);
     }
 
     private static IEnumerable<string> LiveOrigins(StackState state) =>

@@ -7,8 +7,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// What applying and deleting objects changes in one namespace. The stored objects are translated with and without the
-/// change. Objects that the command names are sent in full, and others only get the difference. Pure.
+/// Computes the changes of an <c>apply</c> or <c>delete</c> in one namespace. It translates the stored objects before
+/// and after the change. Objects that the command names are sent in full; the others get only the difference between
+/// the two translations. An origin is an object's <c>Kind/name</c>. Pure.
 /// </summary>
 internal sealed class ApplySteps
 {
@@ -19,22 +20,22 @@ internal sealed class ApplySteps
     private readonly IReadOnlyCollection<string> _deleted;
     private readonly Func<Manifest?, AppliedPlan> _translateWithout;
 
-    /// <param name="deleted">origins</param>
+    /// <param name="deleted">the origins of the objects to delete</param>
     /// <exception cref="ComposeException">the objects are invalid, or others need those that are deleted</exception>
     public ApplySteps(
-        string space, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
+        string ns, StackState state, IReadOnlyList<Manifest> given, IReadOnlyCollection<string> deleted)
     {
         (_state, _deleted) = (state, deleted);
-        _named = [.. given.Select(one => KubeName.Of(one).Origin), .. deleted];
+        _named = [.. given.Select(obj => KubeName.Of(obj).Origin), .. deleted];
         var stored = StoredObject.In(state);
-        var existing = ExistingObjects.In(space, state, StackNames.Applied);
-        _before = AppliedPlan.Of(space, stored, [], _ => true, existing, state.Gateway);
-        // Their services were removed by other commands, and must not come back.
+        var existing = ExistingObjects.In(ns, state, StackNames.Applied);
+        _before = AppliedPlan.Of(ns, stored, [], _ => true, existing, state.Gateway);
+        // Other commands have removed the services of these objects, which must not be created again.
         Gone = _before.Stack.Services.Where(service => LiveService(service.Spec.Name) is null)
             .Select(service => StackNames.OriginOf(service.Spec.Labels)).OfType<string>().ToImmutableHashSet();
-        var kept = stored.Where(one => !_named.Contains(one.Origin) && !Gone.Contains(one.Origin));
+        var kept = stored.Where(obj => !_named.Contains(obj.Origin) && !Gone.Contains(obj.Origin));
         _translateWithout = omitted => AppliedPlan.Of(
-            space, kept, [.. given.Where(one => one != omitted)], _before.Invalid.ContainsKey, existing,
+            ns, kept, [.. given.Where(obj => obj != omitted)], _before.Invalid.ContainsKey, existing,
             state.Gateway);
         _after = _translateWithout(null);
         Plan = Select();
@@ -46,7 +47,7 @@ internal sealed class ApplySteps
     /// <summary>The part of the translation that is to be sent.</summary>
     public StackPlan Plan { get; }
 
-    /// <summary>As in a request; null unless the command names a ResourceQuota.</summary>
+    /// <summary>The quota update, in which -1 removes a limit; null unless the command names a ResourceQuota.</summary>
     public QuotaDto? Quota => !_named.Any(origin => KubeName.OfOrigin(origin)?.Kind == KubeKind.ResourceQuota)
         ? null
         : new QuotaDto
@@ -57,12 +58,12 @@ internal sealed class ApplySteps
             Ports = Limit(quota => quota.Ports),
         };
 
-    /// <summary>Those that earlier commands have not shown, and one for each stored object that is left out.</summary>
+    /// <summary>The warnings that earlier commands have not shown, and one per invalid stored object.</summary>
     public IEnumerable<ComposeProblem> NewWarnings(IEnumerable<ComposeFile> givenFiles)
     {
         var known = _before.Stack.Warnings.CountBy(warning => warning.Text).ToDictionary();
         var given = givenFiles.ToHashSet();
-        // Two objects may have the same warning: it is the given one that is new.
+        // If two objects have the same warning, the one in the given files counts as new.
         foreach (var warning in _after.Stack.Warnings.OrderBy(warning => given.Contains(warning.Place.Source)))
             if (known.GetValueOrDefault(warning.Text) > 0)
                 known[warning.Text]--;
@@ -81,7 +82,7 @@ internal sealed class ApplySteps
         .Where(pair => !Plan.Services.IsEmpty && KubeName.OfOrigin(pair.Key)?.Kind.Name == "NetworkPolicy")
         .Select(pair => $"{pair.Key}: {pair.Value.Text}").Order(StringComparer.Ordinal);
 
-    /// <summary>Whether a claim of this namespace depends on a given PersistentVolume.</summary>
+    /// <summary>Whether a PersistentVolumeClaim of this namespace depends on the PersistentVolume.</summary>
     public bool Uses(Manifest volume)
     {
         try
@@ -151,23 +152,25 @@ internal sealed class ApplySteps
         if (_before.Stack.Services.FirstOrDefault(old => old.Spec.Name == name) is not { } before
             || LiveService(name) is not { } live)
             return null;
-        // Another template would run a job again.
-        var after = live.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
-            && new KubeWorkload(live).Name.Kind != KubeKind.CronJob
-            ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate }
-            : service.Spec;
+        // A job keeps its template, because a new one would run it again.
+        var after = IsOneTimeJob(live) ? service.Spec with { TaskTemplate = before.Spec.TaskTemplate } : service.Spec;
         var raisesMinimum = after.Mode is { Replicated.Replicas: null }
             && service.MinReplicas > (before.MinReplicas ?? 0);
-        // An autoscaler that the command names is sent in full, whatever the stored one says.
-        var basis = after.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
-            && _named.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin)
-            ? WithAutoscalingOf(live.Spec, before.Spec)
-            : before.Spec;
+        // An autoscaler that the command names is sent in full, regardless of the stored one.
+        var basis = HasNamedAutoscaler(after) ? WithAutoscalingOf(live.Spec, before.Spec) : before.Spec;
         if (!raisesMinimum && SpecMerge.AreSame(basis, after))
             return null;
         var merged = SpecMerge.Onto(live.Spec, basis, after);
         return service with { Spec = raisesMinimum ? merged with { Mode = after.Mode } : merged };
     }
+
+    private static bool IsOneTimeJob(ServiceDto service) =>
+        service.Spec.Mode is { ReplicatedJob: not null } or { GlobalJob: not null }
+        && new KubeWorkload(service).Name.Kind != KubeKind.CronJob;
+
+    private bool HasNamedAutoscaler(ServiceSpecDto spec) =>
+        spec.Labels?.GetValueOrDefault(ManifestLabels.Autoscaler) is { } autoscaler
+        && _named.Contains(new KubeName(KubeKind.Autoscaler, autoscaler).Origin);
 
     private static ServiceSpecDto WithAutoscalingOf(ServiceSpecDto source, ServiceSpecDto spec)
     {
@@ -181,9 +184,14 @@ internal sealed class ApplySteps
             || label == AutoscaleOptions.Policy.Label || label == AutoscaleOptions.Query.Label;
     }
 
-    private bool IsSent(ServiceNameSpecDto name) => IsNamed(name.Labels)
-        || _before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before
-        || (!ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name));
+    private bool IsSent(ServiceNameSpecDto name)
+    {
+        if (IsNamed(name.Labels))
+            return true;
+        if (_before.Stack.ServiceNames.FirstOrDefault(old => old.Spec.Name == name.Name) is not { } before)
+            return true;
+        return !ServiceNameRules.AreSame(before.Spec, name) && _state.Names.Any(live => live.Spec.Name == name.Name);
+    }
 
     /// <summary>The files of named objects, and those that the services refer to.</summary>
     private ImmutableArray<PlannedFile> Files(

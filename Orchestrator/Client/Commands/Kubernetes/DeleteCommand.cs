@@ -41,13 +41,20 @@ internal static class DeleteCommand
         var targets = await TargetNamespaces.ReadAsync(run, ct);
         var groups = hasFiles
             ? AppliedNamespace.Group(run, targets.Current, manifests)
-                .SelectMany(group => group, (group, one) => (Space: group.Key, Name: KubeName.Of(one)))
-            : names.Select(name => (Space: name.Kind == KubeKind.Namespace ? name.Name : targets.Current, Name: name));
+                .SelectMany(group => group, (group, obj) => (Ns: group.Key, Name: KubeName.Of(obj)))
+            : names.Select(name => (Ns: name.Kind == KubeKind.Namespace ? name.Name : targets.Current, Name: name));
         var deletions = new List<Deletion>();
-        foreach (var group in groups.Distinct().GroupBy(pair => pair.Space, pair => pair.Name))
+        foreach (var group in groups.Distinct().GroupBy(pair => pair.Ns, pair => pair.Name))
             deletions.Add(await PreviewAsync(targets, group.Key, [.. group], onlyApplied: hasFiles, ct));
         await AppliedNamespace.DeployAsync(
-            [.. deletions.Select(one => one.Change).OfType<AppliedNamespace>()], dryRun is not null, ct);
+            [.. deletions.Select(obj => obj.Change).OfType<AppliedNamespace>()], dryRun is not null, ct);
+        return await FinishAllAsync(run, targets, deletions, dryRun, ct);
+    }
+
+    /// <summary>Reports every failure. The first failure sets the exit code.</summary>
+    private static async Task<int> FinishAllAsync(
+        Invocation run, TargetNamespaces targets, List<Deletion> deletions, string? dryRun, CancellationToken ct)
+    {
         var exitCode = ExitCode.Ok;
         foreach (var deletion in deletions)
             foreach (var name in deletion.Names.OrderBy(name => name.Kind == KubeKind.Namespace))
@@ -58,30 +65,30 @@ internal static class DeleteCommand
                 catch (CliException e) when (e.ExitCode != ExitCode.Unreachable)
                 {
                     await run.Out.FlushAsync(ct);
-                    (deletion.Change is null ? run : targets.In(deletion.Space)).Hints.Apply(e).WriteTo(run.Error);
+                    (deletion.Change is null ? run : targets.In(deletion.Ns)).Hints.Apply(e).WriteTo(run.Error);
                     exitCode = exitCode == ExitCode.Ok ? e.ExitCode : exitCode;
                 }
         return exitCode;
     }
 
-    /// <param name="onlyApplied">a file does not say which stack it was deployed as</param>
+    /// <param name="onlyApplied">true for manifests, which do not name the stack that they were deployed as</param>
     private static async Task<Deletion> PreviewAsync(
-        TargetNamespaces targets, string space, IReadOnlyList<KubeName> names, bool onlyApplied, CancellationToken ct)
+        TargetNamespaces targets, string ns, IReadOnlyList<KubeName> names, bool onlyApplied, CancellationToken ct)
     {
-        if (!targets.Exists(space))
-            return new Deletion(space, names, [], null);
-        var state = await targets.ReadStateAsync(space, isDefined: false, ct);
+        if (!targets.Exists(ns))
+            return new Deletion(ns, names, [], null);
+        var state = await targets.ReadStateAsync(ns, isDefined: false, ct);
         var origins = AppliedNamespace.OriginsIn(state);
         var applied = names.Where(name => origins.Contains(name.Origin)).ToList();
-        // Only by the name that "get" shows: by its alias, a repeated command would delete another stack's object.
+        // Match only the name that "get" shows: by alias, a repeated command would delete another stack's object.
         var others = onlyApplied ? [] : names.Except(applied).ToList();
         var workloads = state.Services.Select(service => new KubeWorkload(service))
             .Where(workload => others.Contains(workload.Name)).ToList();
         var serviceNames = state.Names.Where(name => others.Contains(NameOf(name))).ToList();
         var change = await AppliedNamespace.PreviewDeleteAsync(
-            targets, space, state, [.. applied.Select(name => name.Origin)], ct);
+            targets, ns, state, [.. applied.Select(name => name.Origin)], ct);
         change.AlsoRemove([.. workloads.Select(workload => workload.Service)], serviceNames);
-        return new Deletion(space, names,
+        return new Deletion(ns, names,
         [
             .. applied, .. workloads.Select(workload => workload.Name), .. serviceNames.Select(NameOf),
             .. names.Where(name => name.Kind == KubeKind.Namespace),
@@ -96,9 +103,9 @@ internal static class DeleteCommand
     {
         var isFound = deletion.Found.Contains(name);
         if (!isFound && name.Kind == KubeKind.Pod && deletion.Change is not null && !run.Has(KubectlFlags.Files))
-            isFound = await PodDeletion.TryAsync(targets.In(deletion.Space), name, dryRun is not null, ct);
+            isFound = await PodDeletion.TryAsync(targets.In(deletion.Ns), name, dryRun is not null, ct);
         var data = name.Kind == KubeKind.Claim && deletion.Change is not null
-            ? await DataNoteAsync(targets.In(deletion.Space), name, isFound, ct)
+            ? await DataNoteAsync(targets.In(deletion.Ns), name, isFound, ct)
             : null;
         if (!isFound && !run.IsOn(IgnoreMissing))
             throw name.NotFound(data ?? HintFor(name, deletion.Change?.State ?? new StackState()));
@@ -108,25 +115,26 @@ internal static class DeleteCommand
             run.Out.WriteLine($"{name.Kind.Qualified} \"{name.Name}\" deleted{dryRun}");
         await run.Out.FlushAsync(ct);
         if (data is not null)
-            run.Error.WriteLine(targets.In(deletion.Space).Hints.Apply(data));
+            run.Error.WriteLine(targets.In(deletion.Ns).Hints.Apply(data));
         else if (isFound && name.Kind == KubeKind.PersistentVolume)
             run.Error.WriteLine($"No data of {name} was deleted.");
     }
 
-    private static async Task<string?> DataNoteAsync(
-        Invocation run, KubeName claim, bool isFound, CancellationToken ct) =>
-        (await run.Api.ListVolumesAsync(null, ct)).Any(volume => volume.Name == claim.Name)
-            ? $"The data of {claim} is kept in volume {claim.Name}, and a new claim of that name gets it again. "
-                + $"To delete the data: swarmnet volume rm {claim.Name}"
-            : isFound
-                ? $"No data of {claim} was deleted, and there is no volume {claim.Name}. List the volumes with "
-                    + "swarmnet volume ls, and delete their data with swarmnet volume rm."
-                : null;
+    private static async Task<string?> DataNoteAsync(Invocation run, KubeName claim, bool isFound, CancellationToken ct)
+    {
+        if ((await run.Api.ListVolumesAsync(null, ct)).Any(volume => volume.Name == claim.Name))
+            return $"The data of {claim} is kept in volume {claim.Name}, and a new claim of that name gets it again. "
+                + $"To delete the data: swarmnet volume rm {claim.Name}";
+        if (!isFound)
+            return null;
+        return $"No data of {claim} was deleted, and there is no volume {claim.Name}. List the volumes with "
+            + "swarmnet volume ls, and delete their data with swarmnet volume rm.";
+    }
 
     private static string? HintFor(KubeName name, StackState state)
     {
-        var stack = state.Services.Select(one => one.Spec.Labels).Concat(state.Names.Select(one => one.Spec.Labels))
-            .Concat(state.Secrets.Concat(state.Configs).Select(one => one.Spec.Labels))
+        var stack = state.Services.Select(obj => obj.Spec.Labels).Concat(state.Names.Select(obj => obj.Spec.Labels))
+            .Concat(state.Secrets.Concat(state.Configs).Select(obj => obj.Spec.Labels))
             .Where(labels => StackNames.OriginOf(labels) == name.Origin).Select(StackNames.Of).FirstOrDefault();
         if (stack is not null)
             return $"It was not applied, but stack {stack} has it. Deploy that stack without it and with --prune, or "
@@ -154,7 +162,7 @@ internal static class DeleteCommand
             }
             catch (CliException e) when (e.ExitCode == ExitCode.NotFound && attempts > 1)
             {
-                return true; // an earlier attempt has lost its response
+                return true; // an earlier attempt succeeded, but its response was lost
             }
             catch (CliException e) when (e.Code == ErrorCodes.InUse && ++refusals < NamespaceAttempts)
             {
@@ -166,5 +174,5 @@ internal static class DeleteCommand
     /// <param name="Found">those of the names that exist</param>
     /// <param name="Change">null if the namespace does not exist</param>
     private sealed record Deletion(
-        string Space, IReadOnlyList<KubeName> Names, IReadOnlyList<KubeName> Found, AppliedNamespace? Change);
+        string Ns, IReadOnlyList<KubeName> Names, IReadOnlyList<KubeName> Found, AppliedNamespace? Change);
 }

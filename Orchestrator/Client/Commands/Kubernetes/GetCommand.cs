@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 internal static class GetCommand
 {
     private const string Selector = "--selector";
-    private const string Everywhere = NamespacedLists.FlagName;
+    private const string AllFlag = NamespacedLists.FlagName;
     private const string Output = "--output";
     private const string NoHeaders = "--no-headers";
     private const string IgnoreMissing = "--ignore-not-found";
@@ -44,17 +44,14 @@ internal static class GetCommand
         var output = run.Choice(Output, "wide", "name", "json");
         var matches = run.Read(Selector, run.Text(Selector) ?? "", SelectorSyntax.Parse);
         var (kinds, names) = Requested(run.Arguments);
-        if (names.Count > 0 && (run.Has(Selector) || run.IsOn(Everywhere)))
-            throw CliException.Usage($"names cannot be combined with {Selector} or {Everywhere}");
-        var current = run.IsOn(Everywhere) ? null : await TargetNamespaces.CurrentAsync(run, ct);
-        var rows = new List<KubeRow>();
-        foreach (var space in current is not null ? [current] : await NamespacesAsync(run, ct))
-            rows.AddRange((await KubeListing.ReadAsync(current is null ? run.In(space) : run, kinds, ct))
-                .Where(row => matches(row.Labels ?? ImmutableDictionary<string, string>.Empty))
-                .Select(row => row with { Namespace = space }));
+        if (names.Count > 0 && (run.Has(Selector) || run.IsOn(AllFlag)))
+            throw CliException.Usage($"names cannot be combined with {Selector} or {AllFlag}");
+        var current = run.IsOn(AllFlag) ? null : await TargetNamespaces.CurrentAsync(run, ct);
+        var rows = (await ReadRowsAsync(run, current, kinds, ct))
+            .FindAll(row => matches(row.Labels ?? ImmutableDictionary<string, string>.Empty));
         var found = names.Select(name => (Name: name, Row: KubeListing.Find(rows, name))).ToList();
         List<KubeRow> shown = names.Count > 0
-            ? [.. found.Select(one => one.Row).OfType<KubeRow>()]
+            ? [.. found.Select(result => result.Row).OfType<KubeRow>()]
             : [.. kinds.SelectMany(kind => rows.Where(row => row.Name.Kind == kind))];
         if (output == "json" && (names.Count != 1 || shown.Count > 0))
             run.Out.WriteLine(JsonText.Indented(names.Count == 1 ? shown[0].ToJson() : ToJson(shown)));
@@ -65,13 +62,24 @@ internal static class GetCommand
         else if (names.Count == 0 && !run.IsOn(IgnoreMissing))
             run.Error.WriteLine(current is null ? "No resources found" : $"No resources found in {current} namespace.");
         await run.Out.FlushAsync(ct);
-        var missing = run.IsOn(IgnoreMissing) ? [] : found.FindAll(one => one.Row is null);
-        missing.ForEach(one => one.Name.NotFound().WriteTo(run.Error));
+        var missing = run.IsOn(IgnoreMissing) ? [] : found.FindAll(result => result.Row is null);
+        missing.ForEach(result => result.Name.NotFound().WriteTo(run.Error));
         return missing.Count > 0 ? ExitCode.NotFound : ExitCode.Ok;
     }
 
+    /// <param name="current">the namespace; null for all</param>
+    private static async Task<List<KubeRow>> ReadRowsAsync(
+        Invocation run, string? current, IReadOnlyList<KubeKind> kinds, CancellationToken ct)
+    {
+        var rows = new List<KubeRow>();
+        foreach (var ns in current is not null ? [current] : await NamespacesAsync(run, ct))
+            rows.AddRange((await KubeListing.ReadAsync(current is null ? run.In(ns) : run, kinds, ct))
+                .Select(row => row with { Namespace = ns }));
+        return rows;
+    }
+
     private static async Task<string[]> NamespacesAsync(Invocation run, CancellationToken ct) =>
-        [.. (await run.Api.ListNamespacesAsync(ct)).Select(space => space.Name).Order(StringComparer.Ordinal)];
+        [.. (await run.Api.ListNamespacesAsync(ct)).Select(ns => ns.Name).Order(StringComparer.Ordinal)];
 
     private static (IReadOnlyList<KubeKind> Kinds, IReadOnlyList<KubeName> Names) Requested(
         IReadOnlyList<string> arguments)
@@ -121,7 +129,7 @@ internal static class GetCommand
 
         IEnumerable<(string Header, string Text)> CellsOf(KubeRow row)
         {
-            if (run.IsOn(Everywhere))
+            if (run.IsOn(AllFlag))
                 yield return ("NAMESPACE", row.Namespace);
             yield return ("NAME", withKinds ? row.Name.ToString() : row.Name.Name);
             foreach (var cell in row.Cells.Append(("AGE", KubeRow.Age(run.Now - row.CreatedAt)))

@@ -13,13 +13,14 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <summary>
 /// Decides whether a deployment installs or upgrades a chart, and orders its hooks through dependencies, which the
 /// managers enforce without a client. All state is in labels, so the same files give the same plan again. Pure.
+/// The action is an install until the install hooks have completed, or while the files repeat the last install.
 /// </summary>
 internal sealed class HelmRelease
 {
     /// <summary>On the container of a hook, so that a new value runs it again.</summary>
     private const string RunLabel = "com.swarmnet.manifest.run";
 
-    private readonly NamespacePlan _space;
+    private readonly NamespacePlan _namespace;
     private readonly Dictionary<string, ServiceDto> _live;
     private readonly string _digest = "";
     private readonly string _action = HelmHook.Upgrade;
@@ -27,18 +28,16 @@ internal sealed class HelmRelease
     private readonly bool _isUnfinished;
     private bool _repeatsRelease;
 
-    /// <param name="missed">forces an upgrade: the earlier attempt that <see cref="MissesUpgrade"/></param>
-    public HelmRelease(NamespacePlan space, StackState state, HelmRelease? missed = null)
+    /// <param name="missed">an earlier plan for which <see cref="MissesUpgrade"/> is true; forces an upgrade</param>
+    public HelmRelease(NamespacePlan ns, StackState state, HelmRelease? missed = null)
     {
-        (_space, _forcesUpgrade) = (space, missed is not null);
-        _live = state.Services.Where(service => StackNames.Of(service) == space.Stack.Name)
+        (_namespace, _forcesUpgrade) = (ns, missed is not null);
+        _live = state.Services.Where(service => StackNames.Of(service) == ns.Stack.Name)
             .ToDictionary(service => service.Spec.Name!, StringComparer.Ordinal);
-        Plan = space.Stack with { IsFromManifests = true };
-        if (space.Hooks.IsEmpty)
+        Plan = ns.Stack with { IsFromManifests = true };
+        if (ns.Hooks.IsEmpty)
             return;
-        // A service that the files no longer have keeps the labels of an earlier release.
-        var origins = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
-        var own = _live.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
+        var own = ServicesInFiles();
         _isUnfinished = _live.Count == 0 || own.Exists(IsUnfinishedInstallHook);
         if (!_isUnfinished)
             Plan = Plan with
@@ -61,19 +60,22 @@ internal sealed class HelmRelease
     /// The plan repeats the last release, but changes something that the digest does not cover: the value of a secret
     /// or config, a setting of a Service, or the image behind a tag.
     /// </summary>
-    /// <param name="steps">of <see cref="Plan"/>, with their images resolved</param>
-    public bool MissesUpgrade(StackSteps steps) => _repeatsRelease && !_isUnfinished
-        && (steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
-            || steps.Names.Any(step => step is { Before: not null, IsChange: true })
-            || steps.Services.Any(HasNewImage) || UsesOldVersions(steps));
+    /// <param name="steps">the steps of <see cref="Plan"/>, with their images resolved</param>
+    public bool MissesUpgrade(StackSteps steps) => _repeatsRelease && !_isUnfinished && HasOtherChanges(steps);
+
+    private static bool HasOtherChanges(StackSteps steps) =>
+        steps.Secrets.Concat(steps.Configs).Any(step => step.Kind == FileStepKind.Replace)
+        || steps.Names.Any(step => step is { Before: not null, IsChange: true })
+        || steps.Services.Any(HasNewImage)
+        || UsesOldVersions(steps);
 
     /// <summary>A deployment was interrupted between a rotation and the update of its services.</summary>
     private static bool UsesOldVersions(StackSteps steps)
     {
         var current = steps.Secrets.Concat(steps.Configs).Select(file => file.Before?.Id).ToHashSet();
         return steps.Services.SelectMany(step => SpecContainers.Containers(step.Before?.Spec.TaskTemplate))
-            .SelectMany(one => (one.Secrets ?? []).Select(secret => secret.SecretId)
-                .Concat((one.Configs ?? []).Select(config => config.ConfigId)))
+            .SelectMany(item => (item.Secrets ?? []).Select(secret => secret.SecretId)
+                .Concat((item.Configs ?? []).Select(config => config.ConfigId)))
             .Any(id => !current.Contains(id));
     }
 
@@ -82,7 +84,7 @@ internal sealed class HelmRelease
             pair.First.Image?.Split('@') is [_, var old] && pair.Second.Image?.Split('@') is [_, var next]
             && old != next);
 
-    /// <summary>Without the values of secrets, which a reader of the label could otherwise guess.</summary>
+    /// <summary>Excludes the values of secrets, which a reader of the label could otherwise guess.</summary>
     private static string DigestOf(StackPlan plan)
     {
         var parts = plan.Services.Select(service => ServiceClient.ToJson(service.Spec)!.ToJsonString())
@@ -101,18 +103,25 @@ internal sealed class HelmRelease
     private static ImmutableSortedDictionary<string, string> Sorted(IReadOnlyDictionary<string, string>? labels) =>
         labels!.ToImmutableSortedDictionary(StringComparer.Ordinal);
 
+    /// <summary>Omits services that the files no longer have, which keep the labels of an earlier release.</summary>
+    private List<ServiceDto> ServicesInFiles()
+    {
+        var origins = Plan.Services.Select(service => StackNames.OriginOf(service.Spec.Labels)).ToHashSet();
+        return _live.Values.Where(service => origins.Contains(StackNames.OriginOf(service.Spec.Labels))).ToList();
+    }
+
     private bool IsUnfinishedInstallHook(ServiceDto service) => service.Spec.Labels!.ContainsKey(WorkloadLabels.Install)
         && service.Spec.Labels.TryGetValue(WorkloadLabels.Hook, out var phase)
         && HookOf(service.Spec.Labels)?.Events.Contains(phase) == true && OutcomeOf(service) != "complete";
 
     private HelmHook? HookOf(IReadOnlyDictionary<string, string>? labels) =>
-        _space.Hooks.GetValueOrDefault(StackNames.OriginOf(labels) ?? "");
+        _namespace.Hooks.GetValueOrDefault(StackNames.OriginOf(labels) ?? "");
 
     private bool IsHookJob(PlannedService service) => HookOf(service.Spec.Labels) is not null
         && service.Spec.Mode?.ReplicatedJob is not null
         && ServiceOptions.Schedule.Read(service.Spec.Labels).Length == 0;
 
-    /// <summary>Charts use an install hook to generate a password only once.</summary>
+    /// <summary>Keeps the data of existing hook files: charts use a hook to generate a password only once.</summary>
     private ImmutableArray<PlannedFile> Kept(ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> existing)
     {
         var names = existing.Select(file => file.Spec.Name).ToHashSet(StringComparer.Ordinal);
@@ -122,7 +131,9 @@ internal sealed class HelmRelease
             && HookOf(file.Request.Labels) is not null && names.Contains(file.Name);
     }
 
-    /// <summary>Each service follows those that it waits for, so it never sees their previous run.</summary>
+    /// <summary>
+    /// Pre-hooks, workloads, then post-hooks. Each service follows its dependencies, so it never sees their last run.
+    /// </summary>
     private IEnumerable<PlannedService> Ordered()
     {
         string[] previous = [];
@@ -132,10 +143,10 @@ internal sealed class HelmRelease
             previous = [$"{hook.Spec.Name}:completed"];
         }
         var workloads = Plan.Services.RemoveAll(IsHookJob);
-        // A hook that keeps running, such as a database, is there for the hook jobs.
+        // A long-running hook, such as a database, serves the hook jobs and so must not wait for them.
         foreach (var workload in workloads)
             yield return After(workload, HookOf(workload.Spec.Labels) is null ? previous : []);
-        var servers = workloads.Where(one => one.Spec.Mode?.ReplicatedJob is null).Select(one => one.Spec.Name!);
+        var servers = workloads.Where(item => item.Spec.Mode?.ReplicatedJob is null).Select(item => item.Spec.Name!);
         previous = [.. previous.Concat(servers).Take(Core.Model.StartOrder.MaxServices)];
         foreach (var hook in HooksOf($"post-{_action}"))
         {
@@ -176,6 +187,7 @@ internal sealed class HelmRelease
         };
     }
 
+    /// <summary>The value of <see cref="RunLabel"/>. An unchanged value marks the release as repeated.</summary>
     private string RunOf(string name)
     {
         var job = _live.GetValueOrDefault(name);

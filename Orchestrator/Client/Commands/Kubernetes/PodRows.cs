@@ -18,32 +18,32 @@ internal static class PodRows
 
     /// <summary>The containers' names and images, as in a pod's spec.</summary>
     public static IEnumerable<(string Name, string Image)> ContainersOf(ServiceSpecDto service, TaskSpecDto? task) =>
-        (task?.Pod?.Containers ?? []).Where(one => one.Kind == PodContainerDto.Sidecar)
-            .Select(one => (one.Name ?? "", ShownWords.Image(one.ContainerSpec?.Image, inFull: false)))
+        (task?.Pod?.Containers ?? []).Where(item => item.Kind == PodContainerDto.Sidecar)
+            .Select(item => (item.Name ?? "", ShownWords.Image(item.ContainerSpec?.Image, inFull: false)))
             .Prepend((PodOptions.MainName.Read(service.Labels), ShownWords.Image(task?.ContainerSpec?.Image, false)));
 
     public static JsonArray ToJson(IEnumerable<(string Name, string Image)> containers) =>
-        new([.. containers.Select(one => new JsonObject { ["name"] = one.Name, ["image"] = one.Image })]);
+        new([.. containers.Select(item => new JsonObject { ["name"] = item.Name, ["image"] = item.Image })]);
 
     /// <summary>
-    /// A slot's current task is <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet, and others there have
-    /// their full names. Tasks that have ended are shown only if nothing replaces them.
+    /// A slot's current task is named <c>SERVICE.SLOT</c>, or <c>SERVICE-ORDINAL</c> in a StatefulSet. Its other tasks
+    /// have their full names. Tasks that have ended are shown only if nothing replaces them.
     /// </summary>
-    /// <param name="tasks">of the workload, with its history</param>
+    /// <param name="tasks">the workload's tasks, including those that have ended</param>
     /// <param name="hosts">host names by node id</param>
     public static IEnumerable<KubeRow> Of(
         KubeWorkload workload, IEnumerable<TaskDto> tasks, IReadOnlyDictionary<string, string> hosts)
     {
-        foreach (var place in tasks.GroupBy(task => ShownWords.Slot(task) ?? task.NodeId ?? ""))
+        foreach (var slot in tasks.GroupBy(task => ShownWords.Slot(task) ?? task.NodeId ?? ""))
         {
-            var ordered = place.OrderByDescending(IsWanted).ThenByDescending(task => task.CreatedAt).ToList();
+            var ordered = slot.OrderByDescending(IsWanted).ThenByDescending(task => task.CreatedAt).ToList();
             var shown = ordered.Where(task => !HasEnded(task) || (task == ordered[0] && IsResult(task)));
             var hasFailed = ordered.Find(HasEnded)?.Status.State is "failed" or "rejected";
             foreach (var task in shown)
             {
                 var name = task == ordered[0]
-                    ? $"{workload.Service.Spec.Name}.{hosts.GetValueOrDefault(place.Key, place.Key)}"
-                    : $"{workload.Service.Spec.Name}.{place.Key}.{task.Id}";
+                    ? $"{workload.Service.Spec.Name}.{hosts.GetValueOrDefault(slot.Key, slot.Key)}"
+                    : $"{workload.Service.Spec.Name}.{slot.Key}.{task.Id}";
                 var row = Row(workload, task, name, hosts.GetValueOrDefault(task.NodeId ?? ""), hasFailed);
                 yield return task == ordered[0] && workload.Name.Kind == KubeKind.StatefulSet
                     ? WithOrdinal(row, workload, KubeRow.Count(task.Slot - 1))
@@ -69,16 +69,13 @@ internal static class PodRows
     {
         var containers = ContainersOf(workload.Service.Spec, task.Spec).ToList();
         var others = task.Status.Containers ?? [];
-        var ready = IsReady(task) ? containers.Count
-            : task.Status.State is "starting" or "running"
-                ? others.Count(one => one is { Kind: PodContainerDto.Sidecar, Ready: true })
-                : 0;
+        var ready = IsReady(task) ? containers.Count : ReadySidecars(task);
         var failures = long.TryParse(
             task.Labels?.GetValueOrDefault(LabelNames.RestartFailures), CultureInfo.InvariantCulture, out var count)
             ? count
             : 0;
-        var address = (task.NetworksAttachments ?? []).OrderBy(one => one.Network.Spec.Name == "ingress")
-            .SelectMany(one => one.Addresses ?? []).FirstOrDefault()?.Split('/')[0];
+        var address = (task.NetworksAttachments ?? []).OrderBy(item => item.Network.Spec.Name == "ingress")
+            .SelectMany(item => item.Addresses ?? []).FirstOrDefault()?.Split('/')[0];
         return new KubeRow(new KubeName(KubeKind.Pod, name), task.Id, task.CreatedAt)
         {
             Alias = workload.Name.Kind == KubeKind.Pod && !name.EndsWith(task.Id, StringComparison.Ordinal)
@@ -89,26 +86,32 @@ internal static class PodRows
             [
                 ("READY", $"{KubeRow.Count(ready)}/{KubeRow.Count(containers.Count)}"),
                 ("STATUS", StatusOf(task, hasFailed && failures > 0)),
-                ("RESTARTS", KubeRow.Count(failures + others.Sum(one => one.Restarts))),
+                ("RESTARTS", KubeRow.Count(failures + others.Sum(item => item.Restarts))),
             ],
             WideCells = [("IP", address ?? KubeRow.None), ("NODE", host ?? KubeRow.None)],
             Problem = IsWanted(task) || HasEnded(task) ? task.Status.Err : null,
             Spec = new() { ["nodeName"] = host, ["containers"] = ToJson(containers) },
             Status = new()
             {
-                ["phase"] = task.Status.State switch
-                {
-                    "running" => "Running",
-                    "starting" when InitProgress(task) is null => "Running",
-                    "complete" => "Succeeded",
-                    _ => HasEnded(task) ? "Failed" : "Pending",
-                },
+                ["phase"] = PhaseOf(task),
                 ["podIP"] = address,
                 ["conditions"] = new JsonArray(
                     new JsonObject { ["type"] = "Ready", ["status"] = IsReady(task) ? "True" : "False" }),
             },
         };
     }
+
+    private static int ReadySidecars(TaskDto task) => task.Status.State is "starting" or "running"
+        ? (task.Status.Containers ?? []).Count(item => item is { Kind: PodContainerDto.Sidecar, Ready: true })
+        : 0;
+
+    private static string PhaseOf(TaskDto task) => task.Status.State switch
+    {
+        "running" => "Running",
+        "starting" when InitProgress(task) is null => "Running",
+        "complete" => "Succeeded",
+        _ => HasEnded(task) ? "Failed" : "Pending",
+    };
 
     private static string StatusOf(TaskDto task, bool followsFailure) => task.Status.State switch
     {
@@ -126,8 +129,8 @@ internal static class PodRows
     /// <returns>null once all init containers have succeeded</returns>
     private static string? InitProgress(TaskDto task)
     {
-        var total = task.Spec.Pod?.Containers?.Count(one => one.Kind == PodContainerDto.Init) ?? 0;
-        var done = task.Status.Containers?.Count(one => one is { Kind: PodContainerDto.Init, ExitCode: 0 }) ?? 0;
+        var total = task.Spec.Pod?.Containers?.Count(item => item.Kind == PodContainerDto.Init) ?? 0;
+        var done = task.Status.Containers?.Count(item => item is { Kind: PodContainerDto.Init, ExitCode: 0 }) ?? 0;
         return done < total ? $"Init:{KubeRow.Count(done)}/{KubeRow.Count(total)}" : null;
     }
 }

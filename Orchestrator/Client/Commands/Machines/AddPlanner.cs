@@ -12,7 +12,7 @@ internal enum MembershipStep
     Promote,
 }
 
-/// <summary>What <c>machine add</c> does on one host, in the order of <see cref="Describe"/>.</summary>
+/// <summary>The steps of <c>machine add</c> on one host, in the order of <see cref="Describe"/>.</summary>
 internal sealed record AddPlan(MembershipStep Membership)
 {
     /// <summary>Null for a node of the cluster: only <c>machine upgrade</c> restarts those.</summary>
@@ -46,7 +46,7 @@ internal sealed record AddPlan(MembershipStep Membership)
 }
 
 /// <summary>Checks the hosts of one <c>machine add</c>, and decides their steps. Pure.</summary>
-/// <param name="nodes">of the cluster; empty if it does not exist yet</param>
+/// <param name="nodes">the cluster's nodes; empty if it does not exist yet</param>
 /// <param name="advertise">an address, a subnet or an interface</param>
 internal sealed class AddPlanner(
     IReadOnlyList<NodeDto> nodes, IReadOnlyList<MachineBinary> binaries, bool asManagers, string? advertise)
@@ -70,9 +70,8 @@ internal sealed class AddPlanner(
         if (info is { Swarm.LocalNodeState: not "inactive" })
             return OfMember(facts, info.Swarm);
         List<string> problems = [], warnings = [];
-        var step = founds ? MembershipStep.Init
-            : asManagers ? MembershipStep.JoinAsManager
-            : MembershipStep.JoinAsWorker;
+        var joinStep = asManagers ? MembershipStep.JoinAsManager : MembershipStep.JoinAsWorker;
+        var step = founds ? MembershipStep.Init : joinStep;
         if (info is null && facts.Has("membership"))
             problems.Add("The host has the state of a cluster in /var/lib/swarmnet, but no daemon responds. "
                 + "Start it with \"systemctl start swarmnet\", or delete the state.");
@@ -91,15 +90,10 @@ internal sealed class AddPlanner(
         if (isConfigured && advertise is not null)
             warnings.Add("the daemon's own advertise-addr setting applies instead of --advertise-addr");
         var address = !isConfigured && (founds || advertise is not null) ? AddressOf(facts, problems) : null;
-        if (address is not null && HolderOf(address) is { } holder)
-            problems.Add($"{holder} has the same address, {address}. Choose another with --advertise-addr SUBNET.");
+        if (address is not null && OwnerOf(address) is { } owner)
+            problems.Add($"{owner} has the same address, {address}. Choose another with --advertise-addr SUBNET.");
         var hostname = info?.Name is { Length: > 0 } configured ? configured : facts.Hostname;
-        if (_plannedNames.TryGetValue(hostname, out var other))
-            problems.Add($"{other} has the same host name, {hostname}. Rename one: hostnamectl set-hostname NAME");
-        else if (nodes.FirstOrDefault(node =>
-            hostname.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)) is { } namesake)
-            problems.Add($"The cluster has a node named {hostname}. Rename this host with \"hostnamectl set-hostname "
-                + $"NAME\", or remove that node if this host replaces it: swarmnet node rm {namesake.Id}");
+        CheckHostname(hostname, problems);
         Installation.Require(problems);
         _plannedNames[hostname] = name;
         if (address is not null)
@@ -116,20 +110,30 @@ internal sealed class AddPlanner(
 
     /// <summary>The addresses from which a host may connect to the other nodes.</summary>
     public IEnumerable<IPAddress> CandidatesOf(MachineFacts facts) =>
-        facts.Addresses.Where(Matches).Select(own => own.Address);
+        facts.Addresses.Where(Matches).Select(local => local.Address);
 
-    private string? HolderOf(IPAddress address) => _plannedAddresses.GetValueOrDefault(address)
+    private void CheckHostname(string hostname, List<string> problems)
+    {
+        if (_plannedNames.TryGetValue(hostname, out var other))
+            problems.Add($"{other} has the same host name, {hostname}. Rename one: hostnamectl set-hostname NAME");
+        else if (nodes.FirstOrDefault(node =>
+            hostname.Equals(node.Description.Hostname, StringComparison.OrdinalIgnoreCase)) is { } existing)
+            problems.Add($"The cluster has a node named {hostname}. Rename this host with \"hostnamectl set-hostname "
+                + $"NAME\", or remove that node if this host replaces it: swarmnet node rm {existing.Id}");
+    }
+
+    private string? OwnerOf(IPAddress address) => _plannedAddresses.GetValueOrDefault(address)
         ?? nodes.Where(node => node.Status.State == "ready" && node.Status.Addr == address.ToString())
             .Select(NameSearch.NameOf).FirstOrDefault();
 
-    private AddPlan OfMember(MachineFacts facts, SwarmInfoDto own)
+    private AddPlan OfMember(MachineFacts facts, SwarmInfoDto local)
     {
-        if (own.LocalNodeState == "locked")
+        if (local.LocalNodeState == "locked")
             throw new CliException(
                 ExitCode.Conflict, "the host is a locked manager", null, "Run \"swarmnet unlock\" on it.");
-        var node = nodes.FirstOrDefault(node => node.Id == own.NodeId) ?? throw new CliException(
+        var node = nodes.FirstOrDefault(node => node.Id == local.NodeId) ?? throw new CliException(
             ExitCode.Conflict, "the host is a node of another cluster and was not changed",
-            $"its managers: {string.Join(", ", (own.RemoteManagers ?? []).Select(manager => manager.Addr))}",
+            $"its managers: {string.Join(", ", (local.RemoteManagers ?? []).Select(manager => manager.Addr))}",
             "To move it, run \"swarmnet leave\" on it first.");
         return new AddPlan(asManagers && node.Spec.Role != "manager" ? MembershipStep.Promote : MembershipStep.None)
         {
@@ -192,23 +196,23 @@ internal sealed class AddPlanner(
     private IPAddress? AddressOf(MachineFacts facts, List<string> problems)
     {
         var matching = facts.Addresses.Where(Matches).ToList();
-        var candidates = matching.Where(own => own.Address.AddressFamily == AddressFamily.InterNetwork).ToList();
+        var candidates = matching.Where(local => local.Address.AddressFamily == AddressFamily.InterNetwork).ToList();
         if ((candidates.Count > 0 ? candidates : matching) is [var only])
             return only.Address;
-        var all = string.Join(", ", facts.Addresses.Select(own => own.ToString()).DefaultIfEmpty("none"));
+        var all = string.Join(", ", facts.Addresses.Select(local => local.ToString()).DefaultIfEmpty("none"));
         problems.Add($"The host has {(matching.Count == 0 ? "no address" : "several addresses")}"
             + (advertise is null ? "" : $" for {advertise}")
             + $". Choose one with --advertise-addr SUBNET or INTERFACE. Its addresses: {all}");
         return null;
     }
 
-    private bool Matches(MachineAddress own) => advertise switch
+    private bool Matches(MachineAddress local) => advertise switch
     {
-        null => !own.Interface.StartsWith("docker", StringComparison.Ordinal)
-            && !own.Interface.StartsWith("br-", StringComparison.Ordinal)
-            && !own.Interface.StartsWith("veth", StringComparison.Ordinal),
-        _ when IPNetwork.TryParse(advertise, out var subnet) => subnet.Contains(own.Address),
-        _ when IPAddress.TryParse(advertise, out var address) => address.Equals(own.Address),
-        _ => own.Interface == advertise,
+        null => !local.Interface.StartsWith("docker", StringComparison.Ordinal)
+            && !local.Interface.StartsWith("br-", StringComparison.Ordinal)
+            && !local.Interface.StartsWith("veth", StringComparison.Ordinal),
+        _ when IPNetwork.TryParse(advertise, out var subnet) => subnet.Contains(local.Address),
+        _ when IPAddress.TryParse(advertise, out var address) => address.Equals(local.Address),
+        _ => local.Interface == advertise,
     };
 }

@@ -7,15 +7,18 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>Carries out the plans of <see cref="AddPlanner"/>.</summary>
+/// <summary>
+/// <c>machine add</c>. It checks and plans all hosts with <see cref="AddPlanner"/> before it changes any. If no cluster
+/// exists, the first host (the founder) creates one.
+/// </summary>
 internal sealed class MachineAdd(Invocation run, MachineGroup group)
 {
     private const string NewCluster = "--new-cluster";
     private const string NoContext = "--no-context";
     private const string Advertise = "--advertise-addr";
 
-    private static readonly TimeSpan PackageLimit = TimeSpan.FromMinutes(30);
-    private static readonly TimeSpan ReadyLimit = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan PackageTimeout = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan ReadyTimeout = TimeSpan.FromMinutes(2);
 
     private readonly Dictionary<Machine, AddPlan> _plans = [];
     private readonly MachineRecords _records = new(run.Context);
@@ -65,12 +68,8 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
             .FirstOrDefault(machine => machine is { Failure: null, Info.Swarm.ControlAvailable: true });
         // Never a later host: if the first is only unreachable, that would create a second cluster.
         var founder = selected is null && manager is null ? group.All[0] : null;
-        if (founder is not null && !run.Has(NewCluster)
-            && group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
-            throw new CliException(
-                ExitCode.Conflict, $"{member.Name} belongs to a cluster, but none of its managers can be used", null,
-                "Select that cluster's context, or name one of its running, unlocked managers. To create a second "
-                + $"cluster, add {NewCluster} NAME.");
+        if (founder is not null && !run.Has(NewCluster))
+            RefuseSecondCluster();
         var nodes = founder is null ? await (selected ?? manager!.Api).ListNodesAsync(null, ct) : [];
         var planner = new AddPlanner(nodes, binaries, run.IsOn("--manager"), run.Text(Advertise));
         foreach (var machine in group.All)
@@ -79,13 +78,7 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
             group.ThrowIfFailed("Nothing was changed, because the first host must create the cluster.");
         manager ??= founder;
         var cluster = selected ?? manager!.Api;
-        var filtered = group.Working.Where(MachineFirewalls.MayBeActive).ToList();
-        // Without permission to read the join tokens, no host is changed.
-        var swarm = founder is null && (filtered.Count > 0 || _plans.Values.Any(plan => plan.Installation is not null))
-            ? await cluster.GetSwarmAsync(ct)
-            : null;
-        var firewalls = new MachineFirewalls(nodes, planner, _plans, swarm);
-        await group.InParallelAsync(filtered, machine => firewalls.ReportAsync(machine, ct), ct);
+        await CheckFirewallsAsync(founder is null ? cluster : null, nodes, planner, ct);
         var context = manager is null || run.IsOn(NoContext)
             ? null
             : new MachineContext(run, manager, run.Text(NewCluster));
@@ -95,34 +88,64 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
                 ExitCode.Conflict, $"{manager!.Name} is a manager of an existing cluster; nothing was changed", null,
                 $"Name another host first, or omit {NewCluster} to add the hosts to that cluster.");
         if (group.IsDryRun)
-        {
-            foreach (var machine in group.Working)
-                foreach (var step in _plans[machine].Describe(machine.Facts)
-                    .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"))
-                    run.Out.WriteLine($"{machine.Name}: {step}");
-            return;
-        }
+            PrintPlans(manager, context);
+        else
+            await ApplyAsync(cluster, manager, founder, context, ct);
+    }
+
+    private void RefuseSecondCluster()
+    {
+        if (group.All.Skip(1).FirstOrDefault(machine => machine.IsMember) is { } member)
+            throw new CliException(
+                ExitCode.Conflict, $"{member.Name} belongs to a cluster, but none of its managers can be used", null,
+                "Select that cluster's context, or name one of its running, unlocked managers. To create a second "
+                + $"cluster, add {NewCluster} NAME.");
+    }
+
+    /// <param name="cluster">null if it does not exist yet</param>
+    private async Task CheckFirewallsAsync(
+        ApiClient? cluster, IReadOnlyList<NodeDto> nodes, AddPlanner planner, CancellationToken ct)
+    {
+        var firewalled = group.Working.Where(MachineFirewalls.MayBeActive).ToList();
+        // Also read for an installation, so that no host is changed without permission to read the join tokens.
+        var needsSwarm = firewalled.Count > 0 || _plans.Values.Any(plan => plan.Installation is not null);
+        var swarm = cluster is not null && needsSwarm ? await cluster.GetSwarmAsync(ct) : null;
+        var firewalls = new MachineFirewalls(nodes, planner, _plans, swarm);
+        await group.InParallelAsync(firewalled, machine => firewalls.ReportAsync(machine, ct), ct);
+    }
+
+    private void PrintPlans(Machine? manager, MachineContext? context)
+    {
+        foreach (var machine in group.Working)
+            foreach (var step in _plans[machine].Describe(machine.Facts)
+                .Concat(machine == manager ? context?.Describe() ?? [] : []).DefaultIfEmpty("nothing to do"))
+                run.Out.WriteLine($"{machine.Name}: {step}");
+    }
+
+    private async Task ApplyAsync(
+        ApiClient cluster, Machine? manager, Machine? founder, MachineContext? context, CancellationToken ct)
+    {
         await group.InParallelAsync(group.All, machine => PrepareAsync(machine, _plans[machine], ct), ct);
         if (manager is not null)
         {
-            await group.TryAsync(manager, () => EnterAsync(manager, cluster, ct));
+            await group.TryAsync(manager, () => JoinAsync(manager, cluster, ct));
             if (founder?.Failure is not null)
                 group.ThrowIfFailed("No host has joined, because the first one did not create the cluster. "
                     + "Fix the error above and run the same command again.");
             if (context is not null)
                 await group.TryAsync(manager, () => context.CreateAsync(ct));
         }
-        // The Raft group grows by one member at a time, and each must vote before the next one counts.
+        // Managers join one at a time: each must become a voter before the next one is added.
         var others = group.Working.Where(machine => machine != manager).ToLookup(machine =>
             _plans[machine].Membership is MembershipStep.JoinAsManager or MembershipStep.Promote);
         foreach (var machine in others[true])
-            await group.TryAsync(machine, () => EnterAsync(machine, cluster, ct));
-        await group.InParallelAsync(others[false], machine => EnterAsync(machine, cluster, ct), ct);
+            await group.TryAsync(machine, () => JoinAsync(machine, cluster, ct));
+        await group.InParallelAsync(others[false], machine => JoinAsync(machine, cluster, ct), ct);
     }
 
-    private void Plan(AddPlanner planner, Machine machine, bool founds)
+    private void Plan(AddPlanner planner, Machine machine, bool isFounder)
     {
-        var plan = _plans[machine] = planner.Plan(machine.Name, machine.Facts, machine.Info, founds);
+        var plan = _plans[machine] = planner.Plan(machine.Name, machine.Facts, machine.Info, isFounder);
         foreach (var warning in plan.Warnings)
             machine.Report($"warning: {warning}");
     }
@@ -137,26 +160,26 @@ internal sealed class MachineAdd(Invocation run, MachineGroup group)
         {
             machine.Report($"installing {string.Join(", ", plan.Packages)}");
             await machine.Shell.RunAsync(
-                "install the packages", ["install_packages", .. plan.Packages], ct, PackageLimit);
+                "install the packages", ["install_packages", .. plan.Packages], ct, PackageTimeout);
         }
-        // Before the join: a node that finds no engine then runs its tasks as processes for good.
+        // Before the join: a node that finds no engine at that point permanently runs its tasks as processes.
         if (plan.StartsDocker)
             await machine.Shell.RunAsync("start Docker", ["start_docker"], ct);
         await machine.InstallAsync(installation, ct);
         await machine.Shell.RunAsync("enable the service", ["enable_service"], ct);
-        // Also a running daemon: it has no tasks yet, and reads its settings and looks for WireGuard only at its start.
+        // Restart a running daemon too: it has no tasks yet, and reads settings and detects WireGuard only at startup.
         machine.Report("starting the service");
         await machine.Shell.RunAsync("start the service", ["restart_service"], ct);
     }
 
-    private async Task EnterAsync(Machine machine, ApiClient cluster, CancellationToken ct)
+    private async Task JoinAsync(Machine machine, ApiClient cluster, CancellationToken ct)
     {
         var plan = _plans[machine];
         await ChangeMembershipAsync(machine, plan, cluster, ct);
         var id = (await machine.Api.GetInfoAsync(ct)).Swarm.NodeId;
         _records.Save(id, machine.Address);
         NodeDto? node = null;
-        await machine.WaitAsync("become ready", ReadyLimit, async () => NodeHealth.ProblemOf(
+        await machine.WaitAsync("become ready", ReadyTimeout, async () => NodeHealth.ProblemOf(
             node = await NodeHealth.FindAsync(cluster, id, ct), (await machine.Api.GetInfoAsync(ct)).Swarm), ct);
         if (plan.Installation is not null && MachineCommands.Label(node!, LabelNames.Runtime) == "process")
             machine.Report("warning: the node runs tasks as processes and not in Docker; see: journalctl -u swarmnet");

@@ -9,13 +9,16 @@ internal sealed class MachineApiHandler(MachineShell shell) : HttpMessageHandler
 {
     /// <exception cref="IOException">not an HTTP response; the text may hold a secret and is not shown</exception>
     public static HttpResponseMessage Parse(string text) =>
-        text.Split("\r\n\r\n", 2) is [var head, var body]
-        && head.Split([' ', '\r'], 3) is [var version, var code, ..]
-        && version.StartsWith("HTTP/1.", StringComparison.Ordinal)
-        && int.TryParse(code, NumberStyles.None, CultureInfo.InvariantCulture, out var status)
-        && status is >= 100 and < 600
+        text.Split("\r\n\r\n", 2) is [var head, var body] && StatusOf(head) is int status and >= 100 and < 600
             ? new HttpResponseMessage((HttpStatusCode)status) { Content = new StringContent(body) }
             : throw new IOException("the daemon closed the connection without a response");
+
+    /// <returns>null unless the text starts with an HTTP/1.x status line</returns>
+    private static int? StatusOf(string head) => head.Split([' ', '\r'], 3) is [var version, var code, ..]
+        && version.StartsWith("HTTP/1.", StringComparison.Ordinal)
+        && int.TryParse(code, NumberStyles.None, CultureInfo.InvariantCulture, out var status)
+            ? status
+            : null;
 
     protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken) =>
         SendAsync(request, cancellationToken).GetAwaiter().GetResult();

@@ -10,7 +10,7 @@ internal sealed record MachineAddress(IPAddress Address, string Interface)
     public override string ToString() => Interface.Length == 0 ? $"{Address}" : $"{Address} on {Interface}";
 }
 
-/// <summary>What the function <c>facts</c> of the host script reports. Absent facts are empty or null.</summary>
+/// <summary>Parses the output of the host script's function <c>facts</c>. Absent facts are empty or null.</summary>
 internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
 {
     private readonly ILookup<string, string> _values = report.Split('\n').Select(line => line.Split('=', 2))
@@ -35,10 +35,10 @@ internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
 
     public Version? Glibc => Text("libc").Split(' ') is ["glibc", var version] ? VersionIn(version) : null;
 
-    /// <summary>Of the installed restic, or else of the distribution's package.</summary>
+    /// <summary>The installed version, or else that of the distribution's package.</summary>
     public Version? Restic => VersionIn(Text("restic")) ?? VersionIn(Text("restic-package"));
 
-    /// <summary>Of the account that logged in.</summary>
+    /// <summary>The user ID of the SSH account.</summary>
     public long Uid => Number("uid") ?? 0;
 
     /// <summary>The account that was given the daemon's socket.</summary>
@@ -55,7 +55,7 @@ internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
 
     public string BinaryDigest => Text("binary-digest");
 
-    /// <summary>Of the daemon's executable; empty if the service does not run.</summary>
+    /// <summary>The digest of the running daemon's executable; empty if the service is not running.</summary>
     public string RunningDigest => Text("running-digest");
 
     public string UnitPath => Text("unit");
@@ -63,8 +63,7 @@ internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
     /// <summary>systemd's load state, such as <c>loaded</c>, <c>not-found</c> or <c>masked</c>.</summary>
     public string UnitState => Text("unit-state");
 
-    public string UnitText => Text("unit-text") is var text && new byte[text.Length] is var bytes
-        && Convert.TryFromBase64String(text, bytes, out var length) ? Encoding.UTF8.GetString(bytes, 0, length) : "";
+    public string UnitText => DecodeBase64(Text("unit-text"));
 
     /// <summary>Seconds by which the host's clock is ahead of this computer's.</summary>
     public long? ClockAhead => Number("time") - receivedAt.ToUnixTimeSeconds();
@@ -84,6 +83,14 @@ internal sealed class MachineFacts(string report, DateTimeOffset receivedAt)
     /// <summary>Reads the leading numbers of a text such as <c>6.1.0-18-amd64</c>.</summary>
     public static Version? VersionIn(string text) => Version.TryParse(
         string.Concat(text.TakeWhile(c => char.IsAsciiDigit(c) || c == '.')).TrimEnd('.'), out var read) ? read : null;
+
+    private static string DecodeBase64(string text)
+    {
+        var bytes = new byte[text.Length];
+        return Convert.TryFromBase64String(text, bytes, out var length)
+            ? Encoding.UTF8.GetString(bytes, 0, length)
+            : "";
+    }
 
     private string Text(string key) => _values[key].LastOrDefault() ?? "";
 

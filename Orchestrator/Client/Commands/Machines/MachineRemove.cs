@@ -6,12 +6,12 @@ using Orchestrator.Client.Transport;
 namespace Orchestrator.Client.Commands.Machines;
 
 /// <summary>Checks all hosts, and then removes one at a time, workers first.</summary>
-/// <param name="named">the nodes that the arguments name, by the destination that they lead to</param>
+/// <param name="named">the nodes that the arguments name, by their SSH destination</param>
 internal sealed class MachineRemove(
     Invocation run, MachineGroup group, MachineRecords records, ApiClient cluster, ILookup<SshAddress, NodeDto> named)
 {
-    private static readonly TimeSpan DrainLimit = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan ChangeLimit = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(1);
 
     public static CliCommand Build() => new(
         "machine rm",
@@ -45,15 +45,15 @@ internal sealed class MachineRemove(
 
     private async Task RemoveAsync(CancellationToken ct)
     {
-        var entry = (await cluster.GetInfoAsync(ct)).Swarm.NodeId;
+        var apiNode = (await cluster.GetInfoAsync(ct)).Swarm.NodeId;
         var order = group.All.OrderBy(machine => machine.Info?.Swarm.ControlAvailable == true)
-            .ThenBy(machine => machine.Info?.Swarm.NodeId == entry).ToList();
+            .ThenBy(machine => machine.Info?.Swarm.NodeId == apiNode).ToList();
         var remaining = (await cluster.ListNodesAsync(null, ct)).ToList();
         var plans = new Dictionary<Machine, RemovalPlan>();
         foreach (var machine in order)
             await group.TryAsync(machine, async () =>
             {
-                var plan = plans[machine] = await PlanAsync(machine, remaining, entry, ct);
+                var plan = plans[machine] = await PlanAsync(machine, remaining, apiNode, ct);
                 remaining.RemoveAll(node => node.Id == plan.Node?.Id);
                 foreach (var warning in plan.Warnings)
                     machine.Report($"warning: {warning}");
@@ -70,20 +70,20 @@ internal sealed class MachineRemove(
         {
             // Planned again: volumes and managers may have changed while earlier hosts were drained.
             await group.TryAsync(machine, async () => await RemoveAsync(
-                machine, await PlanAsync(machine, await cluster.ListNodesAsync(null, ct), entry, ct), ct));
+                machine, await PlanAsync(machine, await cluster.ListNodesAsync(null, ct), apiNode, ct), ct));
             group.ThrowIfFailed("The removal has stopped. Run the command again for the remaining hosts, or undo a "
                 + "drain: swarmnet node update --availability active NODE");
         }
     }
 
-    /// <param name="entry">the ID of the manager that this command talks to</param>
+    /// <param name="apiNode">the node ID of the manager that this command is connected to</param>
     private async Task<RemovalPlan> PlanAsync(
-        Machine machine, IReadOnlyList<NodeDto> nodes, string entry, CancellationToken ct)
+        Machine machine, IReadOnlyList<NodeDto> nodes, string apiNode, CancellationToken ct)
     {
-        var meant = named[machine.Address].ToList();
+        var expected = named[machine.Address].ToList();
         var node = RemovalPlanner.NodeOf(machine.Facts, machine.Info, nodes, other =>
-            meant is [var first, ..] ? other.Id == first.Id : records.Find(other.Id) == machine.Address);
-        RemovalPlanner.RequireNamed(node, meant);
+            expected is [var first, ..] ? other.Id == first.Id : records.Find(other.Id) == machine.Address);
+        RemovalPlanner.RequireNamed(node, expected);
         if (node is null)
             return new RemovalPlan(null, Leaves: false, DeletesCluster: false);
         var data = await NodeVolumes.CheckRemovalAsync(run, node.Id, ct);
@@ -94,7 +94,7 @@ internal sealed class MachineRemove(
                 ExitCode.Conflict, "services keep data in folders on this host",
                 string.Join('\n', data.PathWarnings.Select(warning => $"Warning: {warning}")),
                 "Move the data first, or remove the host anyway with --force.");
-        return node.Id == entry && !plan.DeletesCluster
+        return node.Id == apiNode && !plan.DeletesCluster
             ? throw new CliException(
                 ExitCode.Conflict, "this command reaches the cluster through this manager", null,
                 "Select another manager. To create a context for one: swarmnet --context default machine add USER@HOST")
@@ -105,25 +105,9 @@ internal sealed class MachineRemove(
     {
         var id = plan.Node?.Id ?? "";
         if (plan.Drains)
-        {
-            machine.Report("draining the node");
-            await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct);
-            var views = await NamespaceView.AllAsync(run, ct);
-            await machine.WaitAsync("drain", DrainLimit, async () =>
-            {
-                var left = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);
-                return left.Count > 0 ? DrainWatcher.Blocked(left) ?? $"tasks on the node: {left.Count}" : null;
-            }, ct);
-        }
+            await DrainAsync(machine, id, ct);
         if (plan.Demotes)
-        {
-            machine.Report("demoting the manager");
-            await UpdateAsync(id, spec => spec with { Role = "worker" }, ct);
-            await machine.WaitAsync("become a worker", ChangeLimit, async () =>
-                (await cluster.GetNodeAsync(id, ct)).ManagerStatus is not null
-                || (plan.Leaves && (await machine.Api.GetInfoAsync(ct)).Swarm.ControlAvailable)
-                    ? "it is still a manager" : null, ct);
-        }
+            await DemoteAsync(machine, id, plan.Leaves, ct);
         if (plan.Leaves)
         {
             machine.Report(plan.DeletesCluster ? "deleting the cluster" : "leaving the cluster");
@@ -131,15 +115,39 @@ internal sealed class MachineRemove(
         }
         if (plan is { Node: not null, DeletesCluster: false })
         {
-            await machine.WaitAsync("go down", ChangeLimit, async () =>
-                (await cluster.GetNodeAsync(id, ct)).Status.State is var state and not "down"
-                    ? $"its state is {state}" : null, ct);
+            await machine.WaitAsync("go down", ChangeTimeout, async () =>
+            {
+                var state = (await cluster.GetNodeAsync(id, ct)).Status.State;
+                return state == "down" ? null : $"its state is {state}";
+            }, ct);
             await cluster.RemoveNodeAsync(id, force: false, ct);
         }
         if (machine.Facts.UnitState == "loaded")
             await machine.Shell.RunAsync("disable the service", ["disable_service"], ct);
         records.Remove(id);
         machine.Report("removed");
+    }
+
+    private async Task DrainAsync(Machine machine, string id, CancellationToken ct)
+    {
+        machine.Report("draining the node");
+        await UpdateAsync(id, spec => spec with { Availability = NodeDrain.Availability }, ct);
+        var views = await NamespaceView.AllAsync(run, ct);
+        await machine.WaitAsync("drain", DrainTimeout, async () =>
+        {
+            var tasks = await DrainWatcher.RemainingAsync(views, await cluster.GetNodeAsync(id, ct), ct);
+            return tasks.Count > 0 ? DrainWatcher.Blocked(tasks) ?? $"tasks on the node: {tasks.Count}" : null;
+        }, ct);
+    }
+
+    private async Task DemoteAsync(Machine machine, string id, bool isMember, CancellationToken ct)
+    {
+        machine.Report("demoting the manager");
+        await UpdateAsync(id, spec => spec with { Role = "worker" }, ct);
+        await machine.WaitAsync("become a worker", ChangeTimeout, async () =>
+            (await cluster.GetNodeAsync(id, ct)).ManagerStatus is not null
+            || (isMember && (await machine.Api.GetInfoAsync(ct)).Swarm.ControlAvailable)
+                ? "it is still a manager" : null, ct);
     }
 
     private async Task UpdateAsync(string id, Func<NodeSpecDto, NodeSpecDto> change, CancellationToken ct)

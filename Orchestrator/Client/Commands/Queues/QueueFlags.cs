@@ -49,14 +49,23 @@ internal static class QueueFlags
         }
     }
 
-    private static long ParseMemory(string text) => SizeSyntax.ParseBytes(text) is var bytes and not (> 0 and < 1 << 20)
-        ? bytes
-        : throw new FormatException("expected at least 1M: add a unit, as in 16G, or % for a percentage");
+    private static long ParseMemory(string text)
+    {
+        var bytes = SizeSyntax.ParseBytes(text);
+        if (bytes is > 0 and < 1 << 20)
+            throw new FormatException("expected at least 1M: add a unit, as in 16G, or % for a percentage");
+        return bytes;
+    }
 
-    private static int ParseWeight(string text) => text == None ? -1
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var weight)
-            && weight is >= 1 and <= MaxWeight ? weight
-        : throw new FormatException($"expected a whole number from 1 to {MaxWeight}, or {None}");
+    private static int ParseWeight(string text)
+    {
+        if (text == None)
+            return -1;
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var weight)
+            && weight is >= 1 and <= MaxWeight
+                ? weight
+                : throw new FormatException($"expected a whole number from 1 to {MaxWeight}, or {None}");
+    }
 
     private static (string Kind, GuaranteeDto Guarantee) ParseGeneric(string text) =>
         text.Split('=', 2) is [{ Length: > 0 } kind and not (Cpu or Memory), var amount]

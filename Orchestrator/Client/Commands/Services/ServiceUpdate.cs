@@ -36,30 +36,15 @@ internal static class ServiceUpdate
         if (rollback && run.IsOn("--dry-run"))
             throw CliException.Usage("--dry-run and --rollback are mutually exclusive", null,
                 $"See: swarmnet service history {name}");
-        if (rollback)
-            foreach (var flag in SpecBuilder.UpdateOptions().Select(option => option.Name))
-                if (flag != "--rollback" && run.IsGiven(flag))
-                    run.Error.WriteLine($"Warning: {flag} has no effect with --rollback");
         string? auth = null;
-        if (!rollback)
+        if (rollback)
+            WarnOfIgnoredFlags(run);
+        else
+            auth = await ApplyFlagsAsync(run, service.Spec, name, ct);
+        if (run.IsOn("--dry-run"))
         {
-            var image = service.Spec.Container().Image ?? "";
-            var podImages = PodImages.Of(service.Spec);
-            var wasAutoscaled = AutoscaledService.PolicyOf(service.Spec) is not null;
-            await SpecBuilder.UpdateAsync(run, service.Spec, ct);
-            if (wasAutoscaled && run.Has("--replicas") && AutoscaledService.PolicyOf(service.Spec) is not null)
-                throw AutoscaledService.CannotScale(name);
-            var member = service.Spec.PodContainers().FirstOrDefault(one => one.Name == run.Text(PodFlags.Container));
-            if (member is null)
-                auth = await ImageChoice.MakeAsync(run, service.Spec, image, ct);
-            else if (run.IsOn(ImageFlags.WithAuth))
-                auth = await PodImages.CredentialsAsync(run, service.Spec, member, ct);
-            auth = await PodImages.PinAsync(run, service.Spec, podImages, auth, ct);
-            if (run.IsOn("--dry-run"))
-            {
-                SpecChanges.Write(run.Out, await ServiceUpdateCalls.PlanUpdateAsync(run, service, ct));
-                return ExitCode.Ok;
-            }
+            SpecChanges.Write(run.Out, await ServiceUpdateCalls.PlanUpdateAsync(run, service, ct));
+            return ExitCode.Ok;
         }
         await ServiceUpdateCalls.UpdateAsync(run, service, rollback, auth, ct);
         run.Out.WriteLine(name);
@@ -68,5 +53,32 @@ internal static class ServiceUpdate
         if (exitCode == ExitCode.Ok && !rollback)
             await ServiceUrls.ReportAsync(run, [service.Spec], service.Id, ct);
         return exitCode;
+    }
+
+    private static void WarnOfIgnoredFlags(Invocation run)
+    {
+        foreach (var flag in SpecBuilder.UpdateOptions().Select(option => option.Name))
+            if (flag != "--rollback" && run.IsGiven(flag))
+                run.Error.WriteLine($"Warning: {flag} has no effect with --rollback");
+    }
+
+    /// <summary>Applies the flags to the spec, and resolves its image tags to digests.</summary>
+    /// <returns>the registry credentials to store; null keeps the stored ones</returns>
+    private static async Task<string?> ApplyFlagsAsync(
+        Invocation run, ServiceSpecDto spec, string name, CancellationToken ct)
+    {
+        var image = spec.Container().Image ?? "";
+        var podImages = PodImages.Of(spec);
+        var wasAutoscaled = AutoscaledService.PolicyOf(spec) is not null;
+        await SpecBuilder.UpdateAsync(run, spec, ct);
+        if (wasAutoscaled && run.Has("--replicas") && AutoscaledService.PolicyOf(spec) is not null)
+            throw AutoscaledService.CannotScale(name);
+        var member = spec.PodContainers().FirstOrDefault(container => container.Name == run.Text(PodFlags.Container));
+        string? auth = null;
+        if (member is null)
+            auth = await ImageChoice.MakeAsync(run, spec, image, ct);
+        else if (run.IsOn(ImageFlags.WithAuth))
+            auth = await PodImages.CredentialsAsync(run, spec, member, ct);
+        return await PodImages.PinAsync(run, spec, podImages, auth, ct);
     }
 }

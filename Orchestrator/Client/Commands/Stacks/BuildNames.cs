@@ -7,7 +7,10 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Decides which images of a Compose file are private to the namespace.</summary>
+/// <summary>
+/// Decides which images of a Compose file get a name that is private to the namespace: those that the caller builds
+/// privately, and those of which a private build already exists.
+/// </summary>
 internal static class BuildNames
 {
     /// <returns>their names in the cluster, by their names in the file</returns>
@@ -27,14 +30,17 @@ internal static class BuildNames
         foreach (var image in plan.Services.SelectMany(service => ImagesOf(service.Spec)).Distinct())
         {
             var buildsPrivately = BuildsPrivately(caller, generated.Contains(ImageName.NamesOf(image)[^1]));
-            var own = PrivateImages.NameOf(caller.Namespace, image);
-            var runsOwn = running.Contains(PrivateImages.RepositoryOf(own));
-            // Another stack's build never stands in for an image that this one takes from a registry.
+            var privateName = PrivateImages.NameOf(caller.Namespace, image);
+            var runsPrivate = running.Contains(PrivateImages.RepositoryOf(privateName));
+            // Another stack's build must never replace an image that this stack pulls from a registry.
             var expectsBuild = (buildsPrivately || caller.Namespace != TargetNamespaces.Default)
                 && plan.BuildableImages.Contains(image)
                 && !running.Contains(PrivateImages.RepositoryOf(image));
-            if (built.Contains(image) ? buildsPrivately || runsOwn : pushed.Contains(own) && (runsOwn || expectsBuild))
-                names[image] = own;
+            var isPrivate = built.Contains(image)
+                ? buildsPrivately || runsPrivate
+                : pushed.Contains(privateName) && (runsPrivate || expectsBuild);
+            if (isPrivate)
+                names[image] = privateName;
         }
         return names;
     }

@@ -23,30 +23,30 @@ internal sealed class ManifestStack
 
     public async Task<int> DiffAsync(CancellationToken ct)
     {
-        var (targets, spaces) = await ReadAsync(ct);
-        await new StackDeployment(spaces, _run.Out) { Basis = null }.ValidateAsync(isPreview: true, ct);
-        if (spaces.All(space => space.IsEmpty))
+        var (targets, namespaces) = await ReadAsync(ct);
+        await new StackDeployment(namespaces, _run.Out) { Basis = null }.ValidateAsync(isPreview: true, ct);
+        if (namespaces.All(ns => ns.IsEmpty))
         {
             StackDifferences.Write(_run.Out, new StackSteps());
             return ExitCode.Ok;
         }
-        foreach (var space in spaces.Where(space => !space.IsEmpty))
+        foreach (var ns in namespaces.Where(ns => !ns.IsEmpty))
         {
-            if (space.IsNew)
-                _run.Out.WriteLine($"+ namespace {space.Name}");
-            else if (space.Quota is not null)
-                _run.Out.WriteLine($"~ namespace {space.Name}: quota changed");
-            else if (spaces.Count > 1 || space.Name != targets.Current)
-                _run.Out.WriteLine($"Namespace {space.Name}:");
-            if (!space.Steps.IsEmpty)
-                StackDifferences.Write(_run.Out, space.Steps);
+            if (ns.IsNew)
+                _run.Out.WriteLine($"+ namespace {ns.Name}");
+            else if (ns.Quota is not null)
+                _run.Out.WriteLine($"~ namespace {ns.Name}: quota changed");
+            else if (namespaces.Count > 1 || ns.Name != targets.Current)
+                _run.Out.WriteLine($"Namespace {ns.Name}:");
+            if (!ns.Steps.IsEmpty)
+                StackDifferences.Write(_run.Out, ns.Steps);
         }
         return ExitCode.Changes;
     }
 
     public async Task<int> DeployAsync(Submissions submissions, CancellationToken ct)
     {
-        var (targets, spaces, deployment) = await Submissions.WithFreshPlanAsync(async () =>
+        var (targets, namespaces, deployment) = await Submissions.WithFreshPlanAsync(async () =>
         {
             var basis = await _run.Api.GetDeploymentBasisAsync(ct);
             var (known, steps) = await ReadAsync(ct);
@@ -55,32 +55,39 @@ internal sealed class ManifestStack
             await attempt.SendAsync(submissions, waits: !_run.IsOn("--detach"), ct);
             return (known, steps, attempt);
         });
-        if (spaces.All(space => space.IsEmpty && !space.Steps.Services.Any(step => step.IsSent)))
+        if (namespaces.All(ns => ns.IsEmpty && !ns.Steps.Services.Any(step => step.IsSent)))
             _run.Error.WriteLine(StackDeploy.UpToDate);
         await _run.Out.FlushAsync(ct);
-        foreach (var space in spaces.Where(space => !space.Steps.Services.IsEmpty && space.Name != targets.Current))
-            _run.Error.WriteLine(targets.In(space.Name).Hints.Apply(
-                $"The stack has services in namespace {space.Name}. Add -n {space.Name} to commands for them: "
+        foreach (var ns in namespaces.Where(ns => !ns.Steps.Services.IsEmpty && ns.Name != targets.Current))
+            _run.Error.WriteLine(targets.In(ns.Name).Hints.Apply(
+                $"The stack has services in namespace {ns.Name}. Add -n {ns.Name} to commands for them: "
                 + $"swarmnet stack ps {_stack}"));
-        var deployed = spaces.Where(space => !space.Steps.Services.IsEmpty || deployment.RevisionIn(space) is not null);
+        return await WaitAsync(targets, namespaces, deployment, submissions, ct);
+    }
+
+    private async Task<int> WaitAsync(
+        TargetNamespaces targets, IReadOnlyList<NamespaceStep> namespaces, StackDeployment deployment,
+        Submissions submissions, CancellationToken ct)
+    {
+        var deployed = namespaces.Where(ns => !ns.Steps.Services.IsEmpty || deployment.RevisionIn(ns) is not null);
         var (start, areComplete) = (_run.Context.Clock.GetTimestamp(), true);
-        foreach (var space in deployed)
+        foreach (var ns in deployed)
         {
             // The namespaces converge at the same time, and share the timeout.
             var elapsed = TimeSpan.FromSeconds((long)_run.Context.Clock.GetElapsedTime(start).TotalSeconds);
-            var left = submissions.TimeLeft < elapsed ? TimeSpan.Zero : submissions.TimeLeft - elapsed;
-            var own = targets.In(space.Name);
+            var timeLeft = submissions.TimeLeft < elapsed ? TimeSpan.Zero : submissions.TimeLeft - elapsed;
+            var scoped = targets.In(ns.Name);
             try
             {
                 var (exitCode, isComplete) =
-                    await StackDeploy.WaitAsync(own, space.Steps, deployment.RevisionIn(space), left, ct);
+                    await StackDeploy.WaitAsync(scoped, ns.Steps, deployment.RevisionIn(ns), timeLeft, ct);
                 if (exitCode != ExitCode.Ok)
                     return exitCode;
                 areComplete &= isComplete;
             }
             catch (CliException e)
             {
-                throw own.Hints.Apply(e);
+                throw scoped.Hints.Apply(e);
             }
         }
         if (areComplete)
@@ -89,7 +96,7 @@ internal sealed class ManifestStack
     }
 
     /// <summary>Reads all namespaces, and changes nothing.</summary>
-    private async Task<(TargetNamespaces Targets, IReadOnlyList<NamespaceStep> Spaces)> ReadAsync(CancellationToken ct)
+    private async Task<(TargetNamespaces Targets, IReadOnlyList<NamespaceStep> Steps)> ReadAsync(CancellationToken ct)
     {
         var targets = await TargetNamespaces.ReadAsync(_run, ct);
         return (targets, await ManifestSteps.MakeAsync(targets, _stack, _manifests, _prunes, ct));

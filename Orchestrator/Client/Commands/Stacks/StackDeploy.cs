@@ -71,15 +71,19 @@ internal static class StackDeploy
         var timeout = isPreview ? null : ConvergenceOptions.Timeout(run);
         var files = ComposeFiles.Of(run);
         var submissions = new Submissions(run, timeout);
-        if (ManifestFiles.AreNamed(files))
-        {
-            if (builds)
-                throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
-            var stack = new ManifestStack(run, files, run.IsOn(Prune));
-            return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(submissions, ct);
-        }
+        if (!ManifestFiles.AreNamed(files))
+            return await RunComposeAsync(run, files, submissions, isPreview, builds, ct);
+        if (builds)
+            throw CliException.Usage($"{StackBuild.FlagName} applies only to Compose files, not to manifests");
+        var stack = new ManifestStack(run, files, run.IsOn(Prune));
+        return isPreview ? await stack.DiffAsync(ct) : await stack.DeployAsync(submissions, ct);
+    }
+
+    private static async Task<int> RunComposeAsync(
+        Invocation run, InputFiles files, Submissions submissions, bool isPreview, bool builds, CancellationToken ct)
+    {
         using var images = new StackBuild(run, builds);
-        var (space, deployment) = await Submissions.WithFreshPlanAsync(async () =>
+        var (ns, deployment) = await Submissions.WithFreshPlanAsync(async () =>
         {
             var plan = await ComposeFiles.PlanAsync(run, files, StackNames.Check(run.Arguments[0]), builds, ct);
             await images.PrepareAsync(plan, ct);
@@ -94,7 +98,7 @@ internal static class StackDeploy
             await attempt.SendAsync(submissions, waits: !run.IsOn("--detach"), ct);
             return (step, attempt);
         });
-        var steps = space.Steps;
+        var steps = ns.Steps;
         if (isPreview)
         {
             StackDifferences.Write(run.Out, steps);
@@ -103,7 +107,7 @@ internal static class StackDeploy
         if (steps.IsEmpty && !steps.Services.Any(step => step.IsSent))
             run.Error.WriteLine(UpToDate);
         await run.Out.FlushAsync(ct);
-        var revision = deployment.RevisionIn(space);
+        var revision = deployment.RevisionIn(ns);
         var (exitCode, isComplete) = await WaitAsync(run, steps, revision, submissions.TimeLeft, ct);
         if (isComplete)
             await deployment.FinishAsync(ct);

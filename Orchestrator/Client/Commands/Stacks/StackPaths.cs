@@ -9,7 +9,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Keeps the services of a stack with the data in their project paths.</summary>
+/// <summary>
+/// Keeps the services of a stack with the data in their project paths: bind mount sources such as <c>./data</c>, which
+/// are relative to the Compose file. A path is bound when the cluster has recorded the node that has its data.
+/// </summary>
 internal static class StackPaths
 {
     /// <summary>
@@ -73,11 +76,8 @@ internal static class StackPaths
             var kept = Resolve(name, old.Name, old.Source);
             if (kept == Normalize(source))
                 continue;
-            // On the node itself, the user can see both folders, and may have moved the project.
             var isUnbound = old.Node.Length == 0;
-            var isGone = old.Local && !run.Context.PathExists(old.Source);
-            if ((old.Local || isUnbound) && IsLocal(run, plan.Folder)
-                && (isGone || HasData(run, source) || HasData(run, Resolve(old.Name, name, source))))
+            if (IsMovedLocally(run, plan.Folder, old, name, source))
             {
                 if (old.Writable && old.Name == name)
                     run.Error.WriteLine($"Warning: {name} is now {source}. The data in {kept} is not copied.");
@@ -95,6 +95,14 @@ internal static class StackPaths
             };
         }
         return plan;
+    }
+
+    /// <summary>On the node itself, the user can see both folders, and may have moved the project.</summary>
+    private static bool IsMovedLocally(Invocation run, string folder, BoundPathDto old, string name, string source)
+    {
+        var isGone = old.Local && !run.Context.PathExists(old.Source);
+        var isOnThisHost = (old.Local || old.Node.Length == 0) && IsLocal(run, folder);
+        return isOnThisHost && (isGone || HasData(run, source) || HasData(run, Resolve(old.Name, name, source)));
     }
 
     /// <returns>null if there is nothing to bind</returns>

@@ -31,38 +31,41 @@ internal static class StackRemove
         {
             Timeout = CommonNetworks.RemovalTimeout, OnWarning = run.WarnOnce,
         };
-        return await BatchRun.EachAsync(run, async stack =>
+        return await BatchRun.EachAsync(run, stack => RemoveStackAsync(run, api, stack, ct));
+    }
+
+    private static async Task RemoveStackAsync(Invocation run, ApiClient api, string stack, CancellationToken ct)
+    {
+        var items = await ItemsAsync(run, stack, ct);
+        if (items.Count == 0)
+            run.Error.WriteLine($"Nothing found in stack: {stack}");
+        var waits = !run.IsOn("--detach");
+        var waitsForServices = waits && items.Any(item => item.Kind == "service");
+        var failures = new List<CliException>();
+        foreach (var item in items)
         {
-            var items = await ItemsAsync(run, stack, ct);
-            if (items.Count == 0)
-                run.Error.WriteLine($"Nothing found in stack: {stack}");
-            var failures = new List<CliException>();
-            foreach (var item in items)
+            run.Out.WriteLine($"Removing {item.Kind} {item.Name}");
+            await run.Out.FlushAsync(ct);
+            var failure = await TryRemoveAsync(api, item);
+            // Services stop in order, which can take longer than the removal of a network waits for their tasks.
+            var mayRetry = item.Kind == "network" && waitsForServices && failures.Count == 0;
+            if (failure is not null && mayRetry)
             {
-                run.Out.WriteLine($"Removing {item.Kind} {item.Name}");
-                await run.Out.FlushAsync(ct);
-                var failure = await TryRemoveAsync(api, item);
-                // Services stop in order, which can take longer than the removal of a network waits for their tasks.
-                if (failure is not null && item.Kind == "network" && items.Any(one => one.Kind == "service")
-                    && failures.Count == 0 && !run.IsOn("--detach"))
-                {
-                    await WaitForTasksAsync(run, stack, ct);
-                    failure = await TryRemoveAsync(api, item);
-                }
-                if (failure is not null)
-                    failures.Add(failure);
-            }
-            if (failures.Count == 0)
-                await StackRecording.RemoveAsync(run, stack, ct);
-            if (failures.Count == 0 && items.Any(item => StackNames.OriginOf(item.Labels) is not null))
-                await CommonNetworks.RemoveUnusedAsync(run, run.Out, ct);
-            if (items.Count > 0 && failures.Count == 0 && !run.IsOn("--detach"))
                 await WaitForTasksAsync(run, stack, ct);
-            if (failures.Count > 0)
-                throw new CliException(
-                    failures[0].ExitCode, $"failed to remove some resources from stack: {stack}",
-                    string.Join('\n', failures.Select(failure => failure.Message)));
-        });
+                failure = await TryRemoveAsync(api, item);
+            }
+            if (failure is not null)
+                failures.Add(failure);
+        }
+        if (failures.Count > 0)
+            throw new CliException(
+                failures[0].ExitCode, $"failed to remove some resources from stack: {stack}",
+                string.Join('\n', failures.Select(failure => failure.Message)));
+        await StackRecording.RemoveAsync(run, stack, ct);
+        if (items.Any(item => StackNames.OriginOf(item.Labels) is not null))
+            await CommonNetworks.RemoveUnusedAsync(run, run.Out, ct);
+        if (items.Count > 0 && waits)
+            await WaitForTasksAsync(run, stack, ct);
     }
 
     /// <summary>Lists the stack's objects in removal order.</summary>
@@ -75,27 +78,27 @@ internal static class StackRemove
         var configs = await run.Api.ListFilesAsync(TaskFileClient.Config, filter, ct);
         var networks = await run.Api.ListNetworksAsync(filter, ct);
         var names = await StackState.AnyNamesAsync(run, filter, ct);
-        var policies = (await run.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(one => one.Stack == stack).ToList();
+        var policies = (await run.Api.TryListBackupPoliciesAsync(ct) ?? []).Where(obj => obj.Stack == stack).ToList();
         ServiceUpdateCalls.Warn(run, [.. policies.Select(BackupConflicts.RemovalWarning)]);
         return
         [
-            .. policies.Select(one => new StackItem(
-                "backup policy", one.Volume, null, api => api.RemoveBackupPolicyAsync(one.Volume, ct))),
-            .. Sorted(services.Select(one => new StackItem(
-                "service", one.Spec.Name ?? one.Id, one.Spec.Labels, api => api.RemoveServiceAsync(one.Id, ct)))),
-            .. Sorted(names.Select(one => new StackItem(
-                "service name", one.Spec.Name!, one.Spec.Labels, api => api.RemoveServiceNameAsync(one.Id, ct)))),
-            .. Sorted(secrets.Select(one => OfFile(TaskFileClient.Secret, one))),
-            .. Sorted(configs.Select(one => OfFile(TaskFileClient.Config, one))),
-            .. Sorted(networks.Select(one => new StackItem(
-                "network", one.Name, one.Labels, api => api.RemoveNetworkAsync(one.Id, ct)))),
+            .. policies.Select(obj => new StackItem(
+                "backup policy", obj.Volume, null, api => api.RemoveBackupPolicyAsync(obj.Volume, ct))),
+            .. Sorted(services.Select(obj => new StackItem(
+                "service", obj.Spec.Name ?? obj.Id, obj.Spec.Labels, api => api.RemoveServiceAsync(obj.Id, ct)))),
+            .. Sorted(names.Select(obj => new StackItem(
+                "service name", obj.Spec.Name!, obj.Spec.Labels, api => api.RemoveServiceNameAsync(obj.Id, ct)))),
+            .. Sorted(secrets.Select(obj => OfFile(TaskFileClient.Secret, obj))),
+            .. Sorted(configs.Select(obj => OfFile(TaskFileClient.Config, obj))),
+            .. Sorted(networks.Select(obj => new StackItem(
+                "network", obj.Name, obj.Labels, api => api.RemoveNetworkAsync(obj.Id, ct)))),
         ];
 
         StackItem OfFile(ArgumentKind kind, TaskFileDto file) =>
             new(kind.Word, file.Spec.Name ?? file.Id, file.Spec.Labels, api => api.RemoveFileAsync(kind, file.Id, ct));
     }
 
-    /// <summary>A service that the managers must keep, as during a restore, would be left without the others.</summary>
+    /// <summary>Fails before any removal if the managers must keep one service, as during a restore.</summary>
     private static async Task ValidateAsync(
         Invocation run, string stack, IEnumerable<ServiceDto> services, CancellationToken ct)
     {
@@ -138,9 +141,9 @@ internal static class StackRemove
             var tasks = await run.Api.ListTasksAsync([StackNames.Filter(stack)], ct);
             if (tasks.Count == 0)
                 return true;
-            var lost = (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
+            var downNodes = (await run.Api.ListNodesAsync(null, ct)).Where(node => node.Status.State == "down")
                 .Select(node => node.Id).ToHashSet(StringComparer.Ordinal);
-            var stopping = tasks.Count(task => !lost.Contains(task.NodeId ?? ""));
+            var stopping = tasks.Count(task => !downNodes.Contains(task.NodeId ?? ""));
             if (stopping == 0)
             {
                 run.Error.WriteLine($"Warning: {DecisionText.Count(tasks.Count, "task")} may still be running on "

@@ -8,7 +8,7 @@ internal static class ExecCommand
 {
     private const string New = "--new";
 
-    /// <summary>The user's way out of a command that ignores Ctrl-C.</summary>
+    /// <summary>Lets the user disconnect from a command that ignores Ctrl-C.</summary>
     private const int InterruptsToDisconnect = 3;
 
     private const int SignalExitBase = 128;
@@ -52,15 +52,15 @@ internal static class ExecCommand
         if (request.Stdin)
             _ = DedicatedThread.RunAsync(() => SendInput(run, client.Channel, ct));
         var output = DedicatedThread.RunAsync(() => ReceiveOutput(client, ct));
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var forwarding = ForwardAsync(signals, client.Channel, request, life.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var forwarding = ForwardAsync(signals, client.Channel, request, lifetime.Token);
         try
         {
             return await await Task.WhenAny(output, forwarding);
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await ((Task)forwarding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -135,23 +135,31 @@ internal static class ExecCommand
         SignalQueue signals, TaskChannel channel, ExecRequestDto request, CancellationToken ct)
     {
         var size = ((ushort)request.Columns, (ushort)request.Rows);
-        // The first round catches a resize that happened while connecting.
-        for (var (signal, interrupts) = (SignalQueue.WindowChange, 0); ; signal = await signals.Reader.ReadAsync(ct))
+        // An interactive shell ignores most signals, and gets Ctrl-C as input.
+        var isInteractive = request is { Tty: true, Stdin: true };
+        var interrupts = 0;
+        // The first iteration catches a resize that happened while connecting.
+        for (var signal = SignalQueue.WindowChange; ; signal = await signals.Reader.ReadAsync(ct))
         {
             if (signal == SignalQueue.WindowChange)
-            {
-                if (request.Tty && LocalTerminal.Size() is var now && now != size)
-                {
-                    size = now;
-                    await TrySendAsync(TaskFrame.Resize(now.Columns, now.Rows));
-                }
-            }
-            // An interactive shell ignores most signals, and gets Ctrl-C as input.
-            else if (request is { Tty: true, Stdin: true } || channel.Ended.IsCancellationRequested
-                || (signal == SignalQueue.Interrupt && ++interrupts == InterruptsToDisconnect))
+                await SendSizeAsync();
+            else if (isInteractive || channel.Ended.IsCancellationRequested)
+                return SignalExitBase + signal;
+            else if (signal == SignalQueue.Interrupt && ++interrupts == InterruptsToDisconnect)
                 return SignalExitBase + signal;
             else
                 await TrySendAsync(TaskFrame.Of(TaskFrameKind.Signal, signal));
+        }
+
+        async Task SendSizeAsync()
+        {
+            if (!request.Tty)
+                return;
+            var now = LocalTerminal.Size();
+            if (now == size)
+                return;
+            size = now;
+            await TrySendAsync(TaskFrame.Resize(now.Columns, now.Rows));
         }
 
         async Task TrySendAsync(TaskFrame frame) =>

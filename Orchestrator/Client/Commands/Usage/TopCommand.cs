@@ -48,16 +48,9 @@ internal static class TopCommand
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        var subject = run.Arguments.FirstOrDefault(run.Has(ContainerFlag.Name) ? Containers : Services);
-        if (subject is not (Nodes or Services or Tasks or Containers or Requests))
-            throw CliException.Usage(
-                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Containers}, {Requests}",
-                "in \"swarmnet top\"");
-        if (run.Has(ContainerFlag.Name) && subject != Containers)
-            throw CliException.Usage($"{ContainerFlag.Name} applies only to top {Containers}");
+        var subject = SubjectOf(run);
         if (subject == Containers)
             await run.Api.RequirePodsAsync($"top {Containers}", ct);
-        var only = run.Text(ContainerFlag.Name);
         var live = run.Context is { OutIsTerminal: true, IsDumb: false } && !run.IsOn("--no-stream");
         var printer = new ProgressPrinter(run.Out, LineStyle.Plain, redraw: true);
         var coversAll = subject == Nodes || run.Address.Namespace is null || run.IsOn(NamespacedLists.FlagName);
@@ -66,9 +59,12 @@ internal static class TopCommand
         for (var isShown = false; ; isShown = true)
         {
             var pause = Task.Delay(SampleInterval, run.Context.Clock, ct);
-            var traffic = subject == Requests ? await ReadAsync(() => usage.ReadTrafficAsync(ct))
-                : subject == Services ? await ReadAsync(() => TrafficOrNoneAsync(usage, ct))
-                : new TrafficDto();
+            var traffic = subject switch
+            {
+                Requests => await ReadAsync(() => usage.ReadTrafficAsync(ct)),
+                Services => await ReadAsync(() => TrafficOrNoneAsync(usage, ct)),
+                _ => new TrafficDto(),
+            };
             await pause;
             using var text = new StringWriter { NewLine = "\n" };
             if (before is null)
@@ -76,9 +72,7 @@ internal static class TopCommand
             else
             {
                 var now = await ReadAsync(() => usage.ReadAsync(ct));
-                var rows = RowsOf(subject, subject == Containers
-                    ? new UseRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, only))
-                    : new UseRows(before, now));
+                var rows = RowsOf(subject, before, now, run.Text(ContainerFlag.Name));
                 UsageView(subject, traffic).Write(text, rows, run.Text("--format"));
                 before = now;
             }
@@ -97,6 +91,18 @@ internal static class TopCommand
         }
     }
 
+    private static string SubjectOf(Invocation run)
+    {
+        var subject = run.Arguments.FirstOrDefault(run.Has(ContainerFlag.Name) ? Containers : Services);
+        if (subject is not (Nodes or Services or Tasks or Containers or Requests))
+            throw CliException.Usage(
+                $"top {subject}: use one of {Nodes}, {Services}, {Tasks}, {Containers}, {Requests}",
+                "in \"swarmnet top\"");
+        if (run.Has(ContainerFlag.Name) && subject != Containers)
+            throw CliException.Usage($"{ContainerFlag.Name} applies only to top {Containers}");
+        return subject;
+    }
+
     /// <summary>An older daemon has no such route.</summary>
     private static async Task<TrafficDto> TrafficOrNoneAsync(ClusterUsage usage, CancellationToken ct)
     {
@@ -113,13 +119,13 @@ internal static class TopCommand
     /// <summary>The table has the columns for requests only if a service uses the proxy.</summary>
     private static ListView<UsageRow> UsageView(string subject, TrafficDto traffic)
     {
-        var rates = traffic.Services.ToDictionary(one => one.Name, one => one.Rates, StringComparer.Ordinal);
+        var rates = traffic.Services.ToDictionary(svc => svc.Name, svc => svc.Rates, StringComparer.Ordinal);
         return new(
             [
                 .. Columns(subject),
                 .. subject == Services ? TrafficColumns.Of<UsageRow>(row => rates.GetValueOrDefault(row.Name)) : [],
             ],
-            [.. Shown(subject), .. Common, .. rates.Count > 0 ? ServiceRates : []]);
+            [.. KeyColumns(subject), .. Common, .. rates.Count > 0 ? ServiceRates : []]);
     }
 
     private static void WriteCallers(TextWriter output, TrafficDto traffic, string? format) =>
@@ -130,17 +136,21 @@ internal static class TopCommand
                 .. TrafficColumns.Of<(string Service, CallerTrafficDto Caller)>(row => row.Caller.Rates),
             ],
             CallerFields)
-        .Write(output, [.. traffic.Services.SelectMany(one => one.Callers, (one, row) => (one.Name, row))], format);
+        .Write(output, [.. traffic.Services.SelectMany(svc => svc.Callers, (svc, row) => (svc.Name, row))], format);
 
-    private static IReadOnlyList<UsageRow> RowsOf(string subject, UseRows rows) =>
-    [
-        .. (subject switch
+    private static IReadOnlyList<UsageRow> RowsOf(string subject, UsageDto before, UsageDto now, string? container)
+    {
+        var samples = subject == Containers
+            ? new UseRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, container))
+            : new UseRows(before, now);
+        var rows = subject switch
         {
-            Nodes => rows.OfNodes(),
-            Services => rows.OfServices(),
-            _ => rows.OfTasks(),
-        }).OrderBy(row => row.Name, NaturalOrder.Instance),
-    ];
+            Nodes => samples.OfNodes(),
+            Services => samples.OfServices(),
+            _ => samples.OfTasks(),
+        };
+        return [.. rows.OrderBy(row => row.Name, NaturalOrder.Instance)];
+    }
 
     /// <summary>Crops the text to the terminal, because a wrapped line cannot be redrawn.</summary>
     private static IReadOnlyList<string> Lines(Invocation run, string text)
@@ -153,7 +163,7 @@ internal static class TopCommand
         ];
     }
 
-    private static string[] Shown(string subject) =>
+    private static string[] KeyColumns(string subject) =>
         subject is Tasks or Containers ? ["Name", "Node"] : ["Name", "Tasks"];
 
     private static Column<UsageRow>[] Columns(string subject) =>

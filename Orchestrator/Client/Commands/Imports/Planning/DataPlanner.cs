@@ -1,84 +1,106 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <param name="NodeId">in swarmnet</param>
+/// <param name="NodeId">the id of the swarmnet node</param>
 internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 
-/// <summary>Finds the node that has the data of each task, for services that are cut over together.</summary>
+/// <summary>
+/// Finds the Swarm node that has each slot's data, for services that are cut over together. It reads the nodes from
+/// the tasks, then chooses the copy of each local volume, and finally checks that swarmnet can use those nodes.
+/// </summary>
 internal sealed class DataPlanner
 {
-    private readonly ImportScene _scene;
-    private readonly Dictionary<OldService, string[]> _places = [];
+    private readonly ImportScene _state;
+    private readonly Dictionary<OldService, string[]> _slotNodes = [];
 
-    public DataPlanner(ImportScene scene, IReadOnlyList<OldService> services)
+    public DataPlanner(ImportScene state, IReadOnlyList<OldService> services)
     {
-        _scene = scene;
+        _state = state;
         foreach (var service in services)
-            _places[service] = Observe(service);
+            _slotNodes[service] = NodesFromTasks(service);
         var uses =
             from service in services
             from slot in service.Slots
-            from storage in TaskStorage.Of(service, slot, scene.New)
+            from storage in TaskStorage.Of(service, slot, state.New)
             where storage.Kind == StorageKind.Local
             group new VolumeUse(service, slot) by storage.Name;
         foreach (var volume in uses.OrderBy(volume => volume.Key, StringComparer.Ordinal))
             Locate(volume.Key, [.. volume.Distinct()]);
         foreach (var service in services.Where(service => !service.IsHandedOver))
-            Check(service);
+            CheckService(service);
     }
 
     public List<VolumeBinding> Bindings { get; } = [];
 
     public List<ImportFinding> Findings { get; } = [];
 
-    private OldSwarm Old => _scene.Old;
+    private OldSwarm Old => _state.Old;
 
-    private NewCluster New => _scene.New;
+    private NewCluster New => _state.New;
 
     /// <inheritdoc cref="CutoverRecord.Places"/>
-    public ImmutableArray<string> PlacesOf(OldService service) => [.. _places[service]];
+    public ImmutableArray<string> PlacesOf(OldService service) => [.. _slotNodes[service]];
 
     public IReadOnlyList<string> HostsOf(OldService service) =>
-        [.. _places[service].Select(_scene.HostOf).OfType<string>().Distinct().Order(StringComparer.Ordinal)];
+        [.. _slotNodes[service].Select(_state.HostOf).OfType<string>().Distinct().Order(StringComparer.Ordinal)];
 
-    /// <summary>A volume binding alone would not keep its tasks with their data.</summary>
+    /// <summary>Whether volume bindings alone would not keep the service's tasks with their data.</summary>
     public bool NeedsConstraint(OldService service) => HostsOf(service).Count > 0
         && TaskStorage.Of(service, New).Any(storage => storage.Kind == StorageKind.HostPath
             || (storage is { Kind: StorageKind.Local, IsPerSlot: false } && HostsOf(service).Count > 1));
 
-    private string[] Observe(OldService service)
+    private string[] NodesFromTasks(OldService service)
     {
         var storages = TaskStorage.Of(service, New).Where(storage => storage.IsOnHost).ToList();
         if (service.IsGlobal || storages.Count == 0)
             return [];
-        var places = service.Slots.Select(slot => service.Record?.Places.ElementAtOrDefault(slot - 1) ?? "").ToArray();
+        var slotNodes = service.Slots
+            .Select(slot => service.Record?.Places.ElementAtOrDefault(slot - 1) ?? "").ToArray();
         if (service.Record is { Phase: not CutoverPhase.Returning })
-            return places;
+            return slotNodes;
         var running = Old.RunningOf(service);
-        foreach (var task in running.Where(task => task.Slot >= 1 && task.Slot <= places.Length))
-            places[task.Slot - 1] = task.NodeId!;
+        foreach (var task in running.Where(task => task.Slot >= 1 && task.Slot <= slotNodes.Length))
+            slotNodes[task.Slot - 1] = task.NodeId!;
         // Scaling down leaves gaps in Swarm's slots, but both systems number new tasks from 1.
-        foreach (var task in running.Where(task => task.Slot > places.Length))
+        foreach (var task in running.Where(task => task.Slot > slotNodes.Length))
             if (storages.Exists(storage => storage.IsPerSlot))
                 Block($"service {service.Name}", $"slot {task.Slot} has its own data, but new tasks get the slots 1 to "
-                    + $"{places.Length}: scale the service to {task.Slot} replicas first");
-            else if (Array.IndexOf(places, "") is >= 0 and var free)
-                places[free] = task.NodeId!;
+                    + $"{slotNodes.Length}: scale the service to {task.Slot} replicas first");
+            else if (Array.IndexOf(slotNodes, "") is >= 0 and var free)
+                slotNodes[free] = task.NodeId!;
         if (storages.TrueForAll(storage => storage.Kind == StorageKind.HostPath))
             foreach (var task in Old.Newest(service, task => task.Status.ContainerStatus?.ContainerId.Length > 0))
-                if (places.ElementAtOrDefault(task.Slot - 1) == "")
-                    places[task.Slot - 1] = task.NodeId ?? "";
-        return places;
+                if (slotNodes.ElementAtOrDefault(task.Slot - 1) == "")
+                    slotNodes[task.Slot - 1] = task.NodeId ?? "";
+        return slotNodes;
     }
 
     private void Locate(string name, List<VolumeUse> all)
     {
         var subject = $"volume {name}";
         var uses = all.FindAll(use => !use.Service.IsHandedOver);
-        var placed = uses.FindAll(use => !use.Service.IsGlobal);
+        var replicated = uses.FindAll(use => !use.Service.IsGlobal);
         if (uses.Count == 0)
             return;
-        var nodes = placed.Select(PlaceOf).Where(node => node.Length > 0).Distinct().ToList();
-        if (_scene.VolumeChoices.TryGetValue(name, out var choice))
+        var nodes = ChooseNodes(name, replicated);
+        foreach (var node in nodes.Where(_state.IsReached))
+            if (!New.HostsWith(name).Contains(_state.HostOf(node)))
+                Block(subject, $"it does not exist on node {Old.NodeName(node)}");
+        if (nodes is [var only])
+            Bind(name, only, replicated);
+        else if (nodes.Count > 1 && replicated.Exists(use => use.Service.Replicas is not > 1))
+            Block(subject, $"{ImportScene.Join(replicated.Select(use => use.Service.Name))} use different copies, on "
+                + $"{Names(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
+        if (nodes.Count > 1 || uses.Count > replicated.Count)
+            KeepCopies(name, nodes);
+        WarnOfOtherWriters(name);
+    }
+
+    /// <returns>the ids of the Swarm nodes whose copies of the volume are used after the cutover</returns>
+    private List<string> ChooseNodes(string name, List<VolumeUse> uses)
+    {
+        var subject = $"volume {name}";
+        var nodes = uses.Select(NodeOf).Where(node => node.Length > 0).Distinct().ToList();
+        if (_state.VolumeChoices.TryGetValue(name, out var choice))
         {
             if (Old.Nodes.Where(node => NameSearch.NameOf(node) == choice || node.Id == choice)
                 .MinBy(node => node.Status.State == "down") is not { } chosen)
@@ -86,43 +108,40 @@ internal sealed class DataPlanner
             else if (nodes.Exists(node => node != chosen.Id))
                 Block(subject, $"--volume names {choice}, but Swarm uses the copy on {Names(nodes)}");
             else
-                nodes = [chosen.Id];
+                return [chosen.Id];
+            return nodes;
         }
-        else if (nodes.Count == 0 && placed.Count > 0)
-            nodes = Search(name);
-        else if (nodes is [var used] && placed.Find(use => PlaceOf(use).Length == 0) is { } idle
-            && New.HostsWith(name).Where(host => host != _scene.HostOf(used)).ToList() is [_, ..] others)
+        if (nodes.Count == 0 && uses.Count > 0)
+            return Search(name);
+        if (nodes is not [var used] || uses.Find(use => NodeOf(use).Length == 0) is not { } idle)
+            return nodes;
+        if (New.HostsWith(name).Where(host => host != _state.HostOf(used)).ToList() is [_, ..] others)
             Block(subject, $"{idle.Service.Name}.{idle.Slot} has no running task, and its data may be the copy on "
                 + $"{ImportScene.Join(others)}: start it first, or let it share the copy in use with --volume "
                 + $"{name}={Old.NodeName(used)}");
-        foreach (var node in nodes.Where(_scene.IsReached))
-            if (!New.HostsWith(name).Contains(_scene.HostOf(node)))
-                Block(subject, $"it does not exist on node {Old.NodeName(node)}");
-        if (nodes is [var only])
-            Bind(name, only, placed);
-        else if (nodes.Count > 1 && placed.Exists(use => use.Service.Replicas is not > 1))
-            Block(subject, $"{ImportScene.Join(placed.Select(use => use.Service.Name))} use different copies, on "
-                + $"{Names(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
-        if (nodes.Count > 1 || uses.Count > placed.Count)
-            KeepCopies(name, nodes);
-        // Swarm's other services are linked, unless they are jobs or have been removed.
+        return nodes;
+    }
+
+    /// <summary>Skips Swarm's existing services other than jobs, because <see cref="UnitLinks"/> covers them.</summary>
+    private void WarnOfOtherWriters(string name)
+    {
         var writers = New.Engines.Containers.Where(container => !container.IsOfSwarmnet
             && !Old.Services.Any(service => service.Id == container.ServiceId && !Old.IsJob(service))
             && container.Volumes.Any(mount => mount.Source == name && !mount.ReadOnly));
         foreach (var writer in writers)
-            Findings.Add(ImportFinding.Warning(ImportRisks.SharedData, subject,
+            Findings.Add(ImportFinding.Warning(ImportRisks.SharedData, $"volume {name}",
                 $"container {writer.Name} on {writer.Host} also writes to it, and is not stopped"));
     }
 
-    /// <summary>Without a running task, the history does not tell which copy has the data.</summary>
+    /// <summary>Searches the engines: without a running task, the history does not show the current copy.</summary>
     private List<string> Search(string name)
     {
-        var copies = New.HostsWith(name).Select(_scene.OldNode).OfType<NodeDto>().Select(node => node.Id).ToList();
-        var unseen = Old.Nodes.Where(node => !_scene.IsReached(node.Id)).Select(node => node.Id).ToList();
-        if (copies.Count > 1 || unseen.Count > 0)
+        var copies = New.HostsWith(name).Select(_state.OldNode).OfType<NodeDto>().Select(node => node.Id).ToList();
+        var unreachable = Old.Nodes.Where(node => !_state.IsReached(node.Id)).Select(node => node.Id).ToList();
+        if (copies.Count > 1 || unreachable.Count > 0)
         {
             Block($"volume {name}", "no task uses it now, and "
-                + (copies.Count > 1 ? $"it exists on {Names(copies)}" : $"it may exist on {Names(unseen)}")
+                + (copies.Count > 1 ? $"it exists on {Names(copies)}" : $"it may exist on {Names(unreachable)}")
                 + $": choose the copy with --volume {name}=NODE");
             return [];
         }
@@ -135,18 +154,18 @@ internal sealed class DataPlanner
     {
         var subject = $"volume {name}";
         foreach (var use in uses)
-            if (PlaceOf(use) is var place && (place.Length == 0 || place == node))
-                _places[use.Service][use.Slot - 1] = node;
+            if (NodeOf(use).Length == 0 || NodeOf(use) == node)
+                _slotNodes[use.Service][use.Slot - 1] = node;
             else
                 Block(subject, $"it is on {Old.NodeName(node)}, but other data of {use.Service.Name} is on "
-                    + Old.NodeName(place));
-        if (_scene.NewNode(node) is not { Description.Hostname: { } host } target)
-            return; // reported for the service
-        var ours = Old.Services.Where(service => service.IsHandedOver).Select(service => service.Name).ToHashSet();
+                    + Old.NodeName(NodeOf(use)));
+        if (_state.NewNode(node) is not { Description.Hostname: { } host } target)
+            return; // CheckService reports the missing node
+        var handedOver = Old.Services.Where(old => old.IsHandedOver).Select(old => old.Name).ToHashSet();
         foreach (var copy in New.CopiesOf(name))
             if (copy.Operation is { } operation)
                 Block(subject, $"it is {operation}");
-            else if (copy.UsedBy.Any(task => copy.NodeId != target.Id || !ours.Contains(task.Split('.')[0])))
+            else if (copy.UsedBy.Any(task => copy.NodeId != target.Id || !handedOver.Contains(task.Split('.')[0])))
                 Block(subject, $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
         if (New.HostsWith(name).Where(other => other != host).ToList() is [_, ..] others)
             Findings.Add(new(subject, $"the data on {host} is used, and the other copies, on "
@@ -154,20 +173,24 @@ internal sealed class DataPlanner
         Bindings.Add(new(name, target.Id, host));
     }
 
-    /// <summary>A task takes its node's existing volume only while swarmnet has no other use for the name.</summary>
+    /// <summary>A task uses its node's existing copy only if swarmnet has no conflicting record of it.</summary>
     private void KeepCopies(string name, List<string> nodes)
     {
-        var hosts = nodes.Select(_scene.HostOf).ToList();
-        if (New.CopiesOf(name).FirstOrDefault(copy => !NewCluster.IsActive(copy) || copy.EngineName != name
-            || (!copy.PerNode && nodes.Count != 1)
-            || ((!copy.PerNode || copy.Slots.Count > 0) && !hosts.Contains(copy.Node))) is { } other)
+        var hosts = nodes.Select(_state.HostOf).ToList();
+        if (New.CopiesOf(name).FirstOrDefault(Conflicts) is { } other)
             Block($"volume {name}", $"each node has its own copy, but swarmnet has another record of it on "
                 + $"{other.Node}, so tasks might not get those copies: see swarmnet volume ls");
         else
             Findings.Add(new($"volume {name}", "each node keeps its own copy"));
+
+        bool Conflicts(VolumeCopyDto copy) => !NewCluster.IsActive(copy) || copy.EngineName != name || IsMismatch(copy);
+
+        bool IsMismatch(VolumeCopyDto copy) => copy.PerNode
+            ? copy.Slots.Count > 0 && !hosts.Contains(copy.Node)
+            : nodes.Count != 1 || !hosts.Contains(copy.Node);
     }
 
-    private void Check(OldService service)
+    private void CheckService(OldService service)
     {
         var subject = $"service {service.Name}";
         var storages = TaskStorage.Of(service, New).DistinctBy(storage => storage.Mount).ToList();
@@ -177,18 +200,17 @@ internal sealed class DataPlanner
         if (!storages.Exists(storage => storage.IsOnHost))
             return;
         var running = Old.RunningOf(service);
-        var nodes = _places[service].Concat(running.Select(task => task.NodeId!)).Where(node => node.Length > 0);
+        var nodes = _slotNodes[service].Concat(running.Select(task => task.NodeId!)).Where(node => node.Length > 0);
         foreach (var node in nodes.Distinct())
-            if (!_scene.IsReached(node))
-                Block(subject, $"its data is on {Old.NodeName(node)}, which " + (_scene.HostOf(node) is null
+            if (!_state.IsReached(node))
+                Block(subject, $"its data is on {Old.NodeName(node)}, which " + (_state.HostOf(node) is null
                     ? "is not a swarmnet node: join that host"
                     : "swarmnet cannot reach through Docker: see swarmnet node ls"));
-            else if (running.Any(task => task.NodeId == node && task.Status.State == "running"
-                && New.Engines.Containers.All(one => one.Id != task.Status.ContainerStatus?.ContainerId)))
-                Block(subject, $"swarmnet's node {_scene.HostOf(node)} does not have its container, so it may be "
+            else if (running.Any(task => task.NodeId == node && LacksContainer(task)))
+                Block(subject, $"swarmnet's node {_state.HostOf(node)} does not have its container, so it may be "
                     + "another host with the same name, or the task has just ended");
-            else if (storages.Exists(one => one.IsPerHostname) && _scene.HostOf(node) != Old.NodeName(node))
-                Block(subject, $"a mount uses the host name, and {Old.NodeName(node)} is {_scene.HostOf(node)} "
+            else if (storages.Exists(storage => storage.IsPerHostname) && _state.HostOf(node) != Old.NodeName(node))
+                Block(subject, $"a mount uses the host name, and {Old.NodeName(node)} is {_state.HostOf(node)} "
                     + "in swarmnet");
         foreach (var storage in storages.Where(storage => storage.Kind == StorageKind.HostPath && !service.IsGlobal))
             if (storage.IsPerSlot && HostsOf(service).Count > 1)
@@ -199,7 +221,10 @@ internal sealed class DataPlanner
                     $"it writes to {storage.Name} on its host, and no task shows which host that is"));
     }
 
-    private string PlaceOf(VolumeUse use) => _places[use.Service][use.Slot - 1];
+    private bool LacksContainer(TaskDto task) => task.Status.State == "running"
+        && New.Engines.Containers.All(container => container.Id != task.Status.ContainerStatus?.ContainerId);
+
+    private string NodeOf(VolumeUse use) => _slotNodes[use.Service][use.Slot - 1];
 
     private string Names(IEnumerable<string> nodes) => ImportScene.Join(nodes.Select(Old.NodeName));
 

@@ -1,6 +1,9 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>Both clusters, and which of their nodes are the same host.</summary>
+/// <summary>
+/// The state of both clusters, and which of their nodes are the same host. A unit is a stack, or a service outside a
+/// stack.
+/// </summary>
 internal sealed class ImportScene(OldSwarm old, NewCluster cluster)
 {
     private readonly Dictionary<string, NodeDto> _matches = Match(old, cluster);
@@ -29,18 +32,21 @@ internal sealed class ImportScene(OldSwarm old, NewCluster cluster)
     /// <summary>The host name in swarmnet; null if the host is not a swarmnet node.</summary>
     public string? HostOf(string? oldId) => NewNode(oldId)?.Description.Hostname;
 
-    /// <summary>A host that has joined the old swarm again also has a node that is down.</summary>
+    /// <summary>Prefers a node that is not down: a host that rejoined the old swarm has a stale node too.</summary>
     public NodeDto? OldNode(string host) =>
         old.Nodes.Where(node => HostOf(node.Id) == host).MinBy(node => node.Status.State == "down");
 
     public bool IsReached(string? oldId) => HostOf(oldId) is { } host && cluster.Engines.Reached.Contains(host);
 
     public IReadOnlyList<OldService> ServicesOf(IEnumerable<string> units) =>
-        [.. old.Services.Where(one => units.Contains(one.Unit)).OrderBy(one => one.Name, StringComparer.Ordinal)];
+        [.. old.Services.Where(item => units.Contains(item.Unit)).OrderBy(item => item.Name, StringComparer.Ordinal)];
 
-    public bool IsMoved(string unit) => ServicesOf([unit]).Where(one => !old.IsJob(one)).ToList() is var services
-        && services.TrueForAll(one => one.Record?.Phase == CutoverPhase.Moved)
-        && services.Exists(one => cluster.Service(one.Name) is not null);
+    public bool IsMoved(string unit)
+    {
+        var services = ServicesOf([unit]).Where(service => !old.IsJob(service)).ToList();
+        return services.TrueForAll(service => service.Record?.Phase == CutoverPhase.Moved)
+            && services.Exists(service => cluster.Service(service.Name) is not null);
+    }
 
     /// <exception cref="CliException">the old swarm has no such stack or service</exception>
     public void RequireUnits(IEnumerable<string> names)
@@ -66,9 +72,9 @@ internal sealed class ImportScene(OldSwarm old, NewCluster cluster)
         var matches = new Dictionary<string, NodeDto>(StringComparer.Ordinal);
         foreach (var node in old.Nodes)
         {
-            var named = byName[cluster.Engines.Containers.FirstOrDefault(one => one.NodeId == node.Id)?.Host
+            var named = byName[cluster.Engines.Containers.FirstOrDefault(item => item.NodeId == node.Id)?.Host
                 ?? node.Description.Hostname ?? ""].ToList();
-            if ((named.Count > 1 ? named.FindAll(one => one.Status.State != "down") : named) is [var match])
+            if ((named.Count > 1 ? named.FindAll(item => item.Status.State != "down") : named) is [var match])
                 matches[node.Id] = match;
         }
         return matches;

@@ -8,7 +8,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <summary>Turns the spec of a Swarm service into swarmnet's, and reports each difference.</summary>
-internal sealed class SpecTranslation(ImportScene scene, OldService service, List<ImportFinding> findings)
+internal sealed class SpecTranslation(ImportScene state, OldService service, List<ImportFinding> findings)
 {
     private const int AnonymousNameLength = 64;
 
@@ -17,7 +17,7 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
     public static string OnHosts(IReadOnlyList<string> hosts) =>
         hosts is [var host] ? $"node.hostname=={host}" : $"node.hostname in ({string.Join(", ", hosts)})";
 
-    /// <returns>with the names of networks, secrets and configs, and still with Swarm's ids of the last two</returns>
+    /// <returns>a spec that refers to networks by name; its secrets and configs still have Swarm's ids</returns>
     public ServiceSpecDto Translate(DataPlanner data)
     {
         var spec = ServiceClient.SpecFrom(service.Original);
@@ -30,7 +30,7 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
         task.Networks = [.. service.Networks.Select(Attachment)];
         task.Placement ??= new();
         task.Placement.Constraints = [.. Constraints(task.Placement.Constraints ?? [], data)];
-        if (task.LogDriver is null && scene.Old.LogDriver is { Name.Length: > 0 } driver)
+        if (task.LogDriver is null && state.Old.LogDriver is { Name.Length: > 0 } driver)
         {
             task.LogDriver = driver;
             Note($"it gets the swarm's default log driver, {driver.Name}, as its own setting");
@@ -42,14 +42,14 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
             labels.TryAdd(ServiceOptions.Pull.Label, "missing");
             Note($"image {image} has no digest, so nodes keep the version that they have" + Availability(image));
         }
-        if (ServiceOptions.VolumeFailover.Read(scene.New.Swarm.Spec.Labels) && data.HostsOf(service).Count > 0
+        if (ServiceOptions.VolumeFailover.Read(state.New.Swarm.Spec.Labels) && data.HostsOf(service).Count > 0
             && labels.TryAdd(ServiceOptions.VolumeFailover.Label, "false"))
             Note("it waits for its volumes, although the cluster's default is to fail over without them");
         Mounts(spec);
         return spec;
     }
 
-    /// <summary>The fields with a value that the contracts do not have.</summary>
+    /// <summary>The paths of the non-empty fields that swarmnet's API types do not have.</summary>
     private static IEnumerable<string> Dropped(JsonNode? original, JsonNode? kept, string path) => original switch
     {
         JsonObject { Count: > 0 } fields => fields.SelectMany(field => Dropped(
@@ -64,7 +64,7 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
 
     private NetworkAttachmentDto Attachment(NetworkAttachmentDto attachment)
     {
-        if (scene.Old.Network(attachment.Target) is { } network)
+        if (state.Old.Network(attachment.Target) is { } network)
             return attachment with { Target = network.Name };
         findings.Add(ImportFinding.Blocker(Subject, $"its network {attachment.Target} no longer exists"));
         return attachment;
@@ -81,9 +81,8 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
                     yield return translated;
                 continue;
             }
-            var differing = scene.Old.Nodes.Where(node => constraint is not null && scene.NewNode(node.Id) is { } same
-                && (constraint.Is("node.role") || constraint.Is("node.hostname"))
-                && constraint.Allows(node) != constraint.Allows(same)).Select(NameSearch.NameOf).ToList();
+            var differing = state.Old.Nodes.Where(node => constraint is not null && DiffersOn(constraint, node))
+                .Select(NameSearch.NameOf).ToList();
             if (differing.Count > 0)
                 Warn(ImportRisks.Placement, $"the constraint {text} selects other nodes in swarmnet, where it has the "
                     + $"opposite result on {ImportScene.Join(differing)}");
@@ -96,9 +95,14 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
         yield return pin;
     }
 
+    /// <summary>Whether a role or hostname constraint has the opposite result on the host's swarmnet node.</summary>
+    private bool DiffersOn(SwarmConstraint constraint, NodeDto node) => state.NewNode(node.Id) is { } newNode
+        && (constraint.Is("node.role") || constraint.Is("node.hostname"))
+        && constraint.Allows(node) != constraint.Allows(newNode);
+
     private string? NodeId(string text, SwarmConstraint constraint)
     {
-        if (scene.HostOf(constraint.Value.ToLowerInvariant()) is { } host)
+        if (state.HostOf(constraint.Value.ToLowerInvariant()) is { } host)
         {
             var translated = $"node.hostname{(constraint.IsEqual ? "==" : "!=")}{host}";
             Note($"the constraint {text} becomes {translated}; change it in your Compose file too");
@@ -115,20 +119,22 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
     {
         if (port.PublishedPort != 0 || port.PublishMode == "host")
             return port;
-        var chosen = service.Current.Endpoint.Ports?.FirstOrDefault(one => one.TargetPort == port.TargetPort
-            && one.Protocol == (port.Protocol ?? "tcp") && one.PublishMode != "host"
-            && service.Spec.EndpointSpec!.Ports!.All(
-                other => (other.PublishedPort, other.Protocol) != (one.PublishedPort, one.Protocol)));
+        var chosen = service.Current.Endpoint.Ports?.FirstOrDefault(actual =>
+            actual.TargetPort == port.TargetPort && actual.Protocol == (port.Protocol ?? "tcp") && IsAutomatic(actual));
         if (chosen is null)
             return port;
         Note($"it keeps port {chosen.PublishedPort}, which Swarm chose for target port {port.TargetPort}");
         return port with { PublishedPort = chosen.PublishedPort };
     }
 
-    private string Availability(string image) => scene.New.Images.GetValueOrDefault(image) switch
+    /// <summary>Whether Swarm chose this port of the routing mesh.</summary>
+    private bool IsAutomatic(PortConfigDto port) => port.PublishMode != "host" && service.Spec.EndpointSpec!.Ports!.All(
+        specified => (specified.PublishedPort, specified.Protocol) != (port.PublishedPort, port.Protocol));
+
+    private string Availability(string image) => state.New.Images.GetValueOrDefault(image) switch
     {
         null or [] => "; no swarmnet node has it, so it must be in a registry",
-        var hosts when scene.New.Engines.Reached.Except(hosts).Any() =>
+        var hosts when state.New.Engines.Reached.Except(hosts).Any() =>
             $"; it is only on {ImportScene.Join(hosts)}: if it was built there, run swarmnet image push {image}",
         _ => "",
     };
@@ -136,20 +142,21 @@ internal sealed class SpecTranslation(ImportScene scene, OldService service, Lis
     private void Mounts(ServiceSpecDto spec)
     {
         var mounts = spec.Mounts().ToList();
-        var ofImage = scene.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
+        var ofImage = state.New.Engines.Containers.Where(container => container.ServiceId == service.Id)
             .SelectMany(container => container.Volumes)
             .Where(mount => mount.Source is { Length: AnonymousNameLength } name && name.All(char.IsAsciiHexDigitLower)
                 && mounts.TrueForAll(own => own.Source != name));
-        var temporary = TaskStorage.Of(service, scene.New).Where(storage => storage.Kind == StorageKind.Temporary);
-        foreach (var target in temporary.Select(one => one.Mount).Concat(ofImage).Select(one => one.Target).Distinct())
-            if (scene.Old.TaskHistoryLimit is 0 or 1 && service.Record is null)
+        var temporary = TaskStorage.Of(service, state.New).Where(storage => storage.Kind == StorageKind.Temporary);
+        var targets = temporary.Select(storage => storage.Mount).Concat(ofImage).Select(mount => mount.Target);
+        foreach (var target in targets.Distinct())
+            if (state.Old.TaskHistoryLimit is 0 or 1 && service.Record is null)
                 findings.Add(ImportFinding.Blocker(Subject, $"{target} is a volume of one task, and Swarm would delete "
                     + "it with the stopped container: run docker swarm update --task-history-limit 5 first"));
             else
                 Warn(ImportRisks.AnonymousVolume, $"{target} is a volume of one task, so the new tasks start with it "
                     + "empty; its data stays with the stopped container");
-        var unseen = scene.Old.RunningOf(service).Select(task => task.NodeId!).Where(node => !scene.IsReached(node));
-        if (ImportScene.Join(unseen.Select(scene.Old.NodeName)) is { Length: > 0 } nodes)
+        var unreachable = state.Old.RunningOf(service).Select(task => task.NodeId!).Where(id => !state.IsReached(id));
+        if (ImportScene.Join(unreachable.Select(state.Old.NodeName)) is { Length: > 0 } nodes)
             Warn(ImportRisks.AnonymousVolume, $"swarmnet cannot see its containers on {nodes}: if its image has a "
                 + "VOLUME, the new tasks start with it empty");
         var binds = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")

@@ -5,7 +5,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>What earlier deployments have made of a stack's project paths.</summary>
+/// <summary>
+/// The volumes, uploads and bind mounts that earlier deployments created for a stack's project paths: sources that are
+/// relative to the Compose file, such as <c>./data</c>. An upload is a secret that contains a path's local files.
+/// </summary>
 internal sealed class DeployedPaths(
     string stack, BoundPathsDto bindings, List<ServiceSpecDto> services, IEnumerable<string> volumes)
 {
@@ -46,7 +49,7 @@ internal sealed class DeployedPaths(
         {
             // A custom role sees only the volumes that its services mount.
         }
-        return new(stack, bindings, [.. services.Select(one => one.Spec)], volumes.Select(volume => volume.Name));
+        return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes.Select(volume => volume.Name));
     }
 
     public static bool IsUpload(SecretReferenceDto secret) =>
@@ -65,7 +68,7 @@ internal sealed class DeployedPaths(
     public string? VolumePathAt(string service, string target)
     {
         var mount = services.Find(spec => spec.Name == service)?.Mounts()
-            .FirstOrDefault(one => one.Target == Path.TrimEndingDirectorySeparator(target));
+            .FirstOrDefault(item => item.Target == Path.TrimEndingDirectorySeparator(target));
         if (mount?.VolumeOptions?.Labels?.GetValueOrDefault(UploadNames.PathLabel) is not { } root)
             return null;
         var isWhole = mount.VolumeOptions.Subpath is null or "" || mount.Source == PathNames.FileVolumeOf(stack, root);
@@ -78,7 +81,7 @@ internal sealed class DeployedPaths(
     public IEnumerable<string?> WritersOf(string volume) => services
         .Where(spec => spec.Mounts().Any(mount => mount.Source == volume && !mount.ReadOnly)).Select(spec => spec.Name);
 
-    /// <summary>Where services have the uploaded files of a path.</summary>
+    /// <summary>The targets at which services mount the upload of a path.</summary>
     /// <param name="service">null for all</param>
     public IEnumerable<FileTargetDto> UploadsOf(string name, string? service = null) =>
         _uploads[PathNames.ObjectOf(stack, name)].Where(use => service is null || use.Service == service)
@@ -99,8 +102,8 @@ internal sealed class DeployedPaths(
     ];
 
     /// <summary>
-    /// The bind mounts that stand for the plan's project paths. Releases before 0.4 and Docker's client store only the
-    /// absolute path, so it is recognized by its end.
+    /// The deployed bind mounts that correspond to the plan's project paths. Releases before 0.4 and Docker's client
+    /// store only the absolute path, so it is matched by its suffix.
     /// </summary>
     public IEnumerable<BoundPathDto> BindMounts(StackPlan plan)
     {
@@ -119,17 +122,20 @@ internal sealed class DeployedPaths(
                 Service = spec.Name!, Source = mount.Source!.TrimEnd('/'), Name = name, Writable = !mount.ReadOnly,
             };
 
-        // The file may now mount a part of the folder, or a folder above it.
+        // The file may now mount a subfolder or a parent. Prefer the same mount, then the longest matching suffix.
         string? Guess(ServiceSpecDto spec, MountDto mount) => (
             from path in plan.ProjectPaths
             let inside = wanted[path.Key].Where(use => use.Name == spec.Name)
                 .Select(use => PathNames.Within(use.Target!, mount.Target!)).OfType<string>()
             from name in PathNames.WithParents(path.Value).Union(inside.Select(rest => Path.Join(path.Value, rest)))
-            let end = string.Concat(
-                name.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part))
+            let end = SuffixOf(name)
             let isSameMount = name == path.Value && wanted[path.Key].Contains((spec.Name, mount.Target))
             where mount.Source!.TrimEnd('/').EndsWith(end, StringComparison.Ordinal) && (isSameMount || end.Length > 0)
             orderby isSameMount descending, end.Length descending
             select name).FirstOrDefault();
     }
+
+    /// <summary><c>./../app/data</c> becomes <c>/app/data</c>.</summary>
+    private static string SuffixOf(string name) =>
+        string.Concat(name.Split('/').SkipWhile(part => part is "." or ".." or "~").Select(part => "/" + part));
 }

@@ -3,11 +3,14 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>Replaces bind mounts of project paths with volumes, and with secrets that hold the local files.</summary>
+/// <summary>
+/// Replaces bind mounts of project paths (relative to the Compose file, such as <c>./data</c>). A path that tasks write
+/// to becomes a volume, seeded with the local files. Other paths become uploads: secrets that contain the local files.
+/// </summary>
 /// <param name="uses">the result of <see cref="PathChoice"/></param>
 internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths deployed, List<PathUse> uses)
 {
-    /// <summary>For a volume that does not take the local files.</summary>
+    /// <summary>The advice for a volume that cannot be filled with the local files.</summary>
     public const string Remedies = "If the image has these files, remove the mount. If tasks only read them, add :ro. "
         + "If the volume holds data, move the local files away, or mount it by its name with \"external: true\". "
         + "To start again with the local files, remove the service and the volume.";
@@ -38,7 +41,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     public IReadOnlyDictionary<string, LocalTree> Trees => _secrets.Where(pair => pair.Value.Request is not null)
         .ToDictionary(pair => pair.Value.Name, pair => pair.Key.Tree);
 
-    /// <summary>People rarely add <c>ro</c> to configuration, which as a volume would tie tasks to a node.</summary>
+    /// <summary>Detects configuration without <c>ro</c>, which as a volume would tie tasks to a node.</summary>
     public static bool IsConfiguration(StackPlan plan, IEnumerable<PathUse> writers, LocalTree tree) =>
         tree.HasOnlyText && writers.All(use => !plan.ExplicitlyWritable.Contains(use.Source)
             && (tree.IsFile || IsConfigurationFolder(use.Target, tree)));
@@ -60,7 +63,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     public StackPlan Apply()
     {
         _warnings.ForEach(warning => run.Error.WriteLine($"Warning: {warning}"));
-        ComposeProblem[] errors = [.. _refusals.Select(one => one.Error), .. _errors];
+        ComposeProblem[] errors = [.. _refusals.Select(item => item.Error), .. _errors];
         if (errors.Length > 0)
             throw ComposeFiles.Refusal(ExitCode.Usage, errors, areManifests: false);
         foreach (var paths in _notes.GroupBy(note => note.Heading, note => note.Path))
@@ -119,10 +122,11 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         if (!deployed.IsMounted(volume))
             return deployed.UploadsOf(name).Any();
         var writers = deployed.WritersOf(volume).ToList();
-        // A writer of a path inside needs the data that this volume has.
-        if (!tree.HasFiles || writers.Count == 0 || writers.Except(own.Select(use => use.Service.Spec.Name)).Any()
-            || uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(name, use.Name) is { Length: > 0 }
-                && !deployed.HasVolumeOf(use.Name)))
+        if (!tree.HasFiles || writers.Count == 0 || writers.Except(own.Select(use => use.Service.Spec.Name)).Any())
+            return false;
+        // A writer of a nested path needs the data in this volume.
+        if (uses.Exists(use => !use.Mount.ReadOnly && PathNames.Within(name, use.Name) is { Length: > 0 }
+            && !deployed.HasVolumeOf(use.Name)))
             return false;
         _warnings.Add($"{name} is now a read-only upload. Volume {volume} keeps what tasks wrote there, and is "
             + "mounted again if you remove :ro");
@@ -146,17 +150,16 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         where root.Volume is not null && relative is { Length: > 0 }
         select (root, relative);
 
-    /// <summary>Starts from the closest mount, because the name of a <see cref="MovedPaths">moved path</see> is old.
-    /// </summary>
+    /// <summary>Resolves the path from the closest mount, because a moved path keeps its old name.</summary>
     private LocalTree Read(string name)
     {
-        var use = uses.Where(one => PathNames.Overlap(one.Name, name))
-            .MinBy(one => Math.Abs(PathNames.DepthOf(one.Name) - PathNames.DepthOf(name)))!;
+        var use = uses.Where(item => PathNames.Overlap(item.Name, name))
+            .MinBy(item => Math.Abs(PathNames.DepthOf(item.Name) - PathNames.DepthOf(name)))!;
         var relative = PathNames.Within(use.Name, name)
             ?? string.Join('/', PathNames.Within(name, use.Name)!.Split('/').Select(_ => ".."));
         return LocalTree.Read(
             run.Context, Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Join(use.Source, relative))),
-            [.. VolumesInside(name).Select(one => one.Relative)]);
+            [.. VolumesInside(name).Select(item => item.Relative)]);
     }
 
     /// <summary>A folder also shows the volumes of the paths inside it.</summary>
@@ -187,12 +190,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             return earlier;
         if (mayHaveData && earlier is null && deployed.IsInUse(name))
         {
-            var problem = $"the local files in {name} cannot be uploaded: volume {root.Volume} started without files";
-            // Such a folder is usually a developer's own database.
-            if (tree.Pack() is null)
-                _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
-            else if (tree.HasFiles)
-                _errors.Add(new ComposeProblem(place, $"{problem}, and may have data. {Remedies}", IsError: true));
+            ReportUnseededVolume(root, place);
             return null;
         }
         own.ForEach(mount => mount.AddMountPoints(all));
@@ -202,7 +200,24 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
                 secret = PathNames.EmptyFolderOf(plan.Name, name);
             return new(secret, new TaskFileSpecDto { Name = secret, Labels = root.Labels, Data = bundle }, place);
         }
-        if (mayHaveData && earlier is not null)
+        ReportUploadFailure(root, place, mayHaveData, isUploaded: earlier is not null);
+        return earlier;
+    }
+
+    private void ReportUnseededVolume(PathRoot root, ComposePlace place)
+    {
+        var problem = $"the local files in {root.Name} cannot be uploaded: volume {root.Volume} started without files";
+        // A folder that is too large or unreadable is usually a developer's own database.
+        if (root.Tree.Pack() is null)
+            _warnings.Add($"{problem}, and keeps its data. To add files, use swarmnet cp.");
+        else if (root.Tree.HasFiles)
+            _errors.Add(new ComposeProblem(place, $"{problem}, and may have data. {Remedies}", IsError: true));
+    }
+
+    private void ReportUploadFailure(PathRoot root, ComposePlace place, bool mayHaveData, bool isUploaded)
+    {
+        var (name, tree) = (root.Name, root.Tree);
+        if (mayHaveData && isUploaded)
             _errors.Add(new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. {Remedies}",
                 IsError: true));
         else if (mayHaveData)
@@ -210,7 +225,6 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         else
             _refusals.Add((root, new ComposeProblem(place, $"{name} cannot be uploaded: {tree.Problem}. Put the files "
                 + "into the image, or mount a named volume and fill it with swarmnet cp", IsError: true)));
-        return earlier;
     }
 
     private void Describe(PathRoot root, List<PathMount> own, bool mayHaveData, bool isUploaded)
@@ -236,7 +250,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         var users = mount.Root.Volume is null
             ? [mount]
             : all.FindAll(other => other.Root == mount.Root && !other.Use.Mount.ReadOnly);
-        var stated = users.Select(one => (one.Use.Container.User ?? "").Split(':'))
+        var stated = users.Select(item => (item.Use.Container.User ?? "").Split(':'))
             .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
         var earlier = deployed.UploadsOf(mount.Root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
         var local = mount.Root.Tree.IsEmpty ? null : mount.Root.Tree.Root;
