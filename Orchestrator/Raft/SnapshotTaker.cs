@@ -16,27 +16,28 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     /// <summary>A state up to this size is cheap to snapshot, however little of the log that compacts.</summary>
     private const long SmallState = 4 * 1024 * 1024;
 
-    /// <summary>A restart replays the log, so the log may grow only by this part of a large state.</summary>
-    private const int PartOfState = 4;
+    /// <summary>A restart replays the log, so the log may grow only to a large state's size divided by this.</summary>
+    private const int StateToLogRatio = 4;
 
     private readonly Queue<Recent> _recent = [];
     private long _stateBytes;
     private long _recentBytes;
     private int _entries;
     private ulong _key;
-    private int _forKey;
+    private int _takenForKey;
     private long _bytes;
     private bool _inProgress;
-    private bool _isWanted;
+    private bool _isRequested;
 
-    private bool IsDue => !_inProgress
-        && (_isWanted
-            || (((ulong)_entries >= Interval || _bytes >= options.SnapshotBytes) && IsWorthIt)
-            || (_entries > 0 && disk.HasOldKeys && _forKey < MaxPerKey));
+    private bool IsDue => !_inProgress && (_isRequested || IsLogLong || IsKeyRotationPending);
+
+    private bool IsLogLong => ((ulong)_entries >= Interval || _bytes >= options.SnapshotBytes) && IsWorthTheCost;
+
+    private bool IsKeyRotationPending => _entries > 0 && disk.HasOldKeys && _takenForKey < MaxPerKey;
 
     private ulong Interval => options.SnapshotEntriesOverride() ?? (ulong)options.SnapshotEntries;
 
-    private bool IsWorthIt => _stateBytes <= SmallState || _bytes >= _stateBytes / PartOfState;
+    private bool IsWorthTheCost => _stateBytes <= SmallState || _bytes >= _stateBytes / StateToLogRatio;
 
     public void Count(LogEntry applied)
     {
@@ -49,7 +50,7 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     }
 
     /// <summary>Forces a snapshot, regardless of what was applied since the last one.</summary>
-    public void Want() => _isWanted = true;
+    public void Want() => _isRequested = true;
 
     /// <summary>Resets the counters after a leader's snapshot was installed.</summary>
     public void Restart()
@@ -63,12 +64,12 @@ internal sealed class SnapshotTaker(RaftNodeOptions options, NodeDisk disk)
     public void TakeIfDue(AppliedState applied, ReplicatedState state, Action<AppliedState, ulong> then)
     {
         if (disk.KeyId != _key)
-            (_key, _forKey) = (disk.KeyId, 0);
+            (_key, _takenForKey) = (disk.KeyId, 0);
         if (!IsDue)
             return;
-        (_inProgress, _isWanted) = (true, false);
+        (_inProgress, _isRequested) = (true, false);
         if (disk.HasOldKeys)
-            _forKey++;
+            _takenForKey++;
         var keepFrom = _recent.TryPeek(out var oldest) ? oldest.Index : applied.Position.Index + 1;
         (_entries, _bytes) = (0, 0);
         disk.WriteSnapshot(applied, state.CaptureSnapshot(), bytes =>
