@@ -25,16 +25,20 @@ internal static class ManagerDecider
     public static ManagerStep? Next(ManagerView view)
     {
         var unwanted = view.Membership.Members.Where(member => !view.IsWanted(member)).ToArray();
-        return Replaced(view) is { } old ? new ManagerStep.Remove(old, "its node has rejoined as another member")
-            : Removable(view, unwanted.Where(member => !member.Votes || !view.IsReachable(member))) is { } idle
-                ? new ManagerStep.Remove(idle, NotWanted)
-            : Promotable(view) is { } learner ? new ManagerStep.Promote(learner)
-            : Removable(view, unwanted.Where(member => member.Id != view.Self)) is { } voter
-                ? new ManagerStep.Remove(voter, NotWanted)
-            : Removable(view, unwanted) is { } self ? new ManagerStep.HandOver(self)
-            // A new cluster has a leader before it has its first node.
-            : unwanted is [var stays, ..] && !view.Nodes.IsEmpty ? new ManagerStep.Wait(WhyNot(view, stays))
-            : null;
+        if (Replaced(view) is { } old)
+            return new ManagerStep.Remove(old, "its node has rejoined as another member");
+        if (Removable(view, unwanted.Where(member => !member.Votes || !view.IsReachable(member))) is { } idle)
+            return new ManagerStep.Remove(idle, NotWanted);
+        if (Promotable(view) is { } learner)
+            return new ManagerStep.Promote(learner);
+        if (Removable(view, unwanted.Where(member => member.Id != view.Self)) is { } voter)
+            return new ManagerStep.Remove(voter, NotWanted);
+        if (Removable(view, unwanted) is { } self)
+            return new ManagerStep.HandOver(self);
+        // A new cluster has a leader before it has its first node.
+        if (unwanted is [var blocked, ..] && !view.Nodes.IsEmpty)
+            return new ManagerStep.Wait(BlockReason(view, blocked));
+        return null;
     }
 
     /// <summary>A node that lost its disk rejoins as another member. The old member never returns.</summary>
@@ -49,9 +53,9 @@ internal static class ManagerDecider
         .FirstOrDefault(member => !member.Votes && view.IsWanted(member) && view.IsReachable(member)
             && view.CaughtUp.Contains(member.Id) && !view.OthersOf(member).Any());
 
-    private static string WhyNot(ManagerView view, Member stays) => view.Membership.Voters() == 1
-        ? $"node {stays.Node} is the last manager and cannot be demoted: promote another node first"
-        : $"node {stays.Node} stays a manager for now: demoting it would cause a loss of quorum. "
+    private static string BlockReason(ManagerView view, Member blocked) => view.Membership.Voters() == 1
+        ? $"node {blocked.Node} is the last manager and cannot be demoted: promote another node first"
+        : $"node {blocked.Node} stays a manager for now: demoting it would cause a loss of quorum. "
             + "Bring the unreachable managers back, or demote those that are permanently lost";
 }
 
@@ -153,5 +157,5 @@ internal static class ManagerRows
 
     /// <summary>A single manager's member may have no address yet; the node's stored address is kept then.</summary>
     private static string AddressOf(Node node, Member? member) =>
-        member is null ? "" : member.Address.Length > 0 ? member.Address : node.ManagerAddress;
+        member is { Address.Length: 0 } ? node.ManagerAddress : member?.Address ?? "";
 }

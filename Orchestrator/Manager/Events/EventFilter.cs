@@ -16,17 +16,22 @@ internal sealed class EventFilter(FilterSet filters, bool tasks)
     public static readonly string[] Keys = ["type", "event", "scope", "label", .. Kinds];
 
     /// <summary>Daemon events have no object, so label and object filters do not apply to them.</summary>
-    public bool Fits(EventDto one) =>
-        (one.Type != Task || tasks || filters["type"].Contains(Task) || filters[Task].Count > 0)
-        && filters.Any("type", type => type == one.Type)
-        && filters.Any("event", action => action == one.Action)
-        && filters.Any("scope", scope => scope == one.Scope)
-        && (one.Type == EventMapper.Daemon
-            || (filters.Labels("label", one.Actor.Attributes)
-                && Kinds.All(kind => filters.Any(kind, value => kind == one.Type
-                    ? Names(value, one.Actor)
-                    : one.Type is Task or ProblemEvents.Type
-                        && one.Actor.Attributes.GetValueOrDefault(kind) == value))));
+    public bool Fits(EventDto dto) =>
+        (dto.Type != Task || IncludesTasks)
+        && filters.Any("type", type => type == dto.Type)
+        && filters.Any("event", action => action == dto.Action)
+        && filters.Any("scope", scope => scope == dto.Scope)
+        && (dto.Type == EventMapper.Daemon || MatchesActor(dto));
+
+    private bool IncludesTasks => tasks || filters["type"].Contains(Task) || filters[Task].Count > 0;
+
+    private bool MatchesActor(EventDto dto) => filters.Labels("label", dto.Actor.Attributes)
+        && Kinds.All(kind => filters.Any(kind, value => Concerns(dto, kind, value)));
+
+    /// <summary>A task or problem event also matches the objects that its attributes name.</summary>
+    private static bool Concerns(EventDto dto, string kind, string value) => kind == dto.Type
+        ? Names(value, dto.Actor)
+        : dto.Type is Task or ProblemEvents.Type && dto.Actor.Attributes.GetValueOrDefault(kind) == value;
 
     private static bool Names(string value, EventActorDto actor) =>
         actor.Id.StartsWith(value, StringComparison.Ordinal)

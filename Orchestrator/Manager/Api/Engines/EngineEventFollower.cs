@@ -11,24 +11,19 @@ namespace Orchestrator.Manager.Api.Engines;
 internal sealed class EngineEventFollower(HttpContext http, ApiContext context, Func<JsonNode, Task> send)
 {
     /// <summary>How soon the events of a node that joins or returns are followed.</summary>
-    private static readonly TimeSpan Rescan = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RescanInterval = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<NodeEngine, (Task Reading, Cursor Cursor)> _followed = [];
 
     /// <summary>
-    /// A task's socket has both kinds of events. swarmnet's own has the engines' only on request, because released
-    /// clients expect only the cluster's.
+    /// A task's socket gets both cluster and engine events. swarmnet's own socket gets engine events only on request,
+    /// because released clients expect only cluster events.
     /// </summary>
     public static bool AreWanted(HttpContext http, EngineView view, ListFilters filters) =>
         !view.Engines.IsEmpty && Caller.Of(http).Has(new Permission(Verb.Read, "engine"))
-        && (RawConnection.KindOf(http) != ApiSocketKind.Own
-            || filters["type"].Any(type => type is "container" or "image") || filters["scope"].Contains("local")
-            || filters["container"].Count + filters["image"].Count > 0
-            // Docker's clients follow their containers by label. swarmnet's own client asks for tasks.
-            || (filters["label"].Count > 0 && filters["type"].Count == 0 && !http.Flag("tasks")));
+        && (RawConnection.KindOf(http) != ApiSocketKind.Own || SelectsEngineEvents(http, filters));
 
-    /// <summary>Returns when the engines have responded, so that the client misses no event of its next request.
-    /// </summary>
+    /// <summary>Returns once the engines have responded, so the client misses no event of its next request.</summary>
     public async Task StartAsync(CancellationToken ct)
     {
         var view = context.Engines.For(http);
@@ -39,7 +34,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             throw error;
     }
 
-    /// <summary>Ends with this host's engine. On a cluster it reconnects instead, and ends at <c>until</c>.</summary>
+    /// <summary>Ends when this host's engine disconnects. On a cluster, reconnects until <c>until</c>.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var until = http.Moment("until") ?? DateTimeOffset.MaxValue;
@@ -48,7 +43,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             foreach (var engine in view.Engines.Where(engine => !engine.Node!.IsDown))
                 if (!_followed.TryGetValue(engine, out var followed) || followed.Reading.IsCompleted)
                     Follow(view, engine, ct);
-            await Task.Delay(Rescan, context.Time, ct);
+            await Task.Delay(RescanInterval, context.Time, ct);
         }
         await EndedAsync();
         if (_followed.Values.Any(followed => followed.Cursor.Error is not null) && !context.Engines.For(http).IsCluster)
@@ -56,6 +51,16 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     }
 
     public Task EndedAsync() => Task.WhenAll(_followed.Values.Select(followed => followed.Reading));
+
+    private static bool SelectsEngineEvents(HttpContext http, ListFilters filters)
+    {
+        if (filters["type"].Any(type => type is "container" or "image") || filters["scope"].Contains("local"))
+            return true;
+        if (filters["container"].Count + filters["image"].Count > 0)
+            return true;
+        // Docker's clients follow their containers by label. swarmnet's own client requests tasks.
+        return filters["label"].Count > 0 && filters["type"].Count == 0 && !http.Flag("tasks");
+    }
 
     private Cursor Follow(EngineView view, NodeEngine engine, CancellationToken ct)
     {
@@ -74,11 +79,11 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             cursor.Started.TrySetResult();
             using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(ct));
             while (await lines.ReadLineAsync(ct) is { } line)
-                if (line.Length > 0 && JsonNode.Parse(line) is { } one)
+                if (line.Length > 0 && JsonNode.Parse(line) is { } message)
                 {
-                    cursor.Nanoseconds = one.Number("timeNano");
-                    await DecorateAsync(view, engine, one, ct);
-                    await send(one);
+                    cursor.Nanoseconds = message.Number("timeNano");
+                    await DecorateAsync(view, engine, message, ct);
+                    await send(message);
                 }
         }
         catch (Exception e) when (e is ApiException or IOException or HttpRequestException or JsonException
@@ -92,7 +97,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
         }
     }
 
-    /// <summary>After a reconnection, continues behind the last event.</summary>
+    /// <summary>After a reconnection, resumes after the last event.</summary>
     private string TargetOf(Cursor cursor)
     {
         if (cursor.Nanoseconds == 0)
@@ -102,12 +107,12 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
             .Add("since", $"{seconds}.{rest:D9}").ToUriComponent();
     }
 
-    private static async Task DecorateAsync(EngineView view, NodeEngine engine, JsonNode one, CancellationToken ct)
+    private static async Task DecorateAsync(EngineView view, NodeEngine engine, JsonNode message, CancellationToken ct)
     {
-        if (one.Field("Actor") is not JsonObject actor)
+        if (message.Field("Actor") is not JsonObject actor)
             return;
-        SecretRedaction.OfEvent(one);
-        if (one.Text("Type") == "network")
+        SecretRedaction.OfEvent(message);
+        if (message.Text("Type") == "network")
             actor["ID"] = await NetworkIds.ToClientAsync(view, engine, actor.Text("ID"), ct);
         if (view.IsCluster && actor.Field("Attributes") is JsonObject attributes)
             (attributes["node.name"], attributes["node.id"]) = (engine.Name, engine.Node!.Key);

@@ -40,10 +40,12 @@ internal sealed class EngineImageEndpoints(ApiContext context)
     }
 
     /// <summary>A name contains slashes, so the route cannot separate it from the action that follows.</summary>
-    private static (string Name, string Action) ActionOf(HttpContext http) =>
-        http.RouteText("id") is var path && path.LastIndexOf('/') is > 0 and var slash
-            ? (path[..slash], path[(slash + 1)..])
-            : (path, "");
+    private static (string Name, string Action) ActionOf(HttpContext http)
+    {
+        var path = http.RouteText("id");
+        var slash = path.LastIndexOf('/');
+        return slash > 0 ? (path[..slash], path[(slash + 1)..]) : (path, "");
+    }
 
     private static async Task<EngineResults<JsonNode>> SearchAsync(HttpContext http, EngineView view, string name)
     {
@@ -55,7 +57,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
     private static EngineImage Newest(EngineResults<JsonNode> results) =>
         ImageCopies.Newest(results.Found.Select(found => (found.Engine, (JsonNode?)found.Value)))!;
 
-    private static JsonArray NodesOf(IEnumerable<NodeEngine> engines) => engines.Select(one => one.Name).ToJson();
+    private static JsonArray NodesOf(IEnumerable<NodeEngine> engines) => engines.Select(engine => engine.Name).ToJson();
 
     private Task LocalAsync(HttpContext http) => context.Engines.For(http).Local.ForwardAsync(http);
 
@@ -112,9 +114,10 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         // A push names its tag in the query.
         if (ActionOf(http).Action == "push" && http.Argument("tag") is { Length: > 0 } tag)
             name = $"{name}:{tag}";
-        await (view is { IsCluster: false, Engines: [var local] }
+        var engine = view is { IsCluster: false, Engines: [var local] }
             ? local
-            : Newest(await SearchAsync(http, view, name)).Engine).ForwardAsync(http);
+            : Newest(await SearchAsync(http, view, name)).Engine;
+        await engine.ForwardAsync(http);
     }
 
     private async Task RemoveAsync(HttpContext http)
@@ -153,20 +156,23 @@ internal sealed class EngineImageEndpoints(ApiContext context)
             : throw ApiException.Conflict(string.Join("; ", errors)));
     }
 
-    /// <summary>With several nodes, reports one line for each, and fails only when none got the image.</summary>
     private async Task PullAsync(HttpContext http)
     {
-        var (view, ct) = (context.Engines.For(http), http.RequestAborted);
+        var view = context.Engines.For(http);
         if (!view.IsCluster || http.Argument("fromImage") is not { Length: > 0 } image || view.Engines.IsEmpty)
         {
             await view.Local.ForwardAsync(http);
             return;
         }
         if (view.Engines is [var only])
-        {
             await only.ForwardAsync(http);
-            return;
-        }
+        else
+            await PullOnAllAsync(http, view, image, http.RequestAborted);
+    }
+
+    /// <summary>Reports one progress line per node, and fails only if no node got the image.</summary>
+    private static async Task PullOnAllAsync(HttpContext http, EngineView view, string image, CancellationToken ct)
+    {
         await Respond.BeginAsync(http, Respond.JsonType);
         foreach (var engine in view.Engines)
             await WriteAsync(new() { ["id"] = engine.Name, ["status"] = $"Pulling {image}" });

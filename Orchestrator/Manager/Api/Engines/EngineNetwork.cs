@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Networks;
 namespace Orchestrator.Manager.Api.Engines;
 
 /// <summary>A network of one engine.</summary>
-/// <param name="ClusterId">of the cluster's network that it stands for; empty for one of the engine's own</param>
+/// <param name="ClusterId">the id of the cluster network that it implements; empty for a local network</param>
 internal sealed record EngineNetwork(string Id, string Name, string ClusterId)
 {
     public static EngineNetwork Read(JsonNode network) =>
@@ -22,19 +22,19 @@ internal sealed record EngineNetwork(string Id, string Name, string ClusterId)
 }
 
 /// <summary>
-/// Each engine gives a network of the cluster an id of its own. Clients see only the cluster's id, so that they can
+/// Each engine assigns its own id to a cluster network. Clients see only the cluster's id, so that they can
 /// compare the networks of containers, tasks and services.
 /// </summary>
 internal static class NetworkIds
 {
     /// <summary>For the first network, the node's router and driver have to start.</summary>
-    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan WaitPoll = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     public static async Task<string> ToClientAsync(
         EngineView view, NodeEngine engine, string id, CancellationToken ct) =>
-        ToClient(view, await KnowingAsync(engine, [id], ct), id);
+        ToClient(view, await NetworksWithAsync(engine, [id], ct), id);
 
     /// <summary>Replaces the engine's ids in listed or inspected containers.</summary>
     public static async Task ToClientAsync(
@@ -46,17 +46,22 @@ internal static class NetworkIds
                 .Select(member => member.Value).OfType<JsonObject>()
                 .Where(endpoint => endpoint.Text("NetworkID").Length > 0),
         ];
-        var networks = await KnowingAsync(engine, endpoints.Select(endpoint => endpoint.Text("NetworkID")), ct);
+        var networks = await NetworksWithAsync(engine, endpoints.Select(endpoint => endpoint.Text("NetworkID")), ct);
         foreach (var endpoint in endpoints)
             endpoint["NetworkID"] = ToClient(view, networks, endpoint.Text("NetworkID"));
     }
 
     /// <summary>The cluster's network with this name, id or short id.</summary>
-    public static SwarmNetwork? InCluster(StateSnapshot? state, string text) =>
-        state is null ? null
-        : Lookups.HasNetwork(state, text) ? Lookups.Network(state, text)
-        : text.Length < PredefinedNetworks.ShortId ? null
-        : state.Networks.Values.FirstOrDefault(network => network.Key.StartsWith(text, StringComparison.Ordinal));
+    public static SwarmNetwork? InCluster(StateSnapshot? state, string text)
+    {
+        if (state is null)
+            return null;
+        if (Lookups.HasNetwork(state, text))
+            return Lookups.Network(state, text);
+        return text.Length < PredefinedNetworks.ShortId
+            ? null
+            : state.Networks.Values.FirstOrDefault(network => network.Key.StartsWith(text, StringComparison.Ordinal));
+    }
 
     /// <summary>The engine's name for a network that a container is to join.</summary>
     /// <param name="state">null on a worker</param>
@@ -68,12 +73,12 @@ internal static class NetworkIds
         if (InCluster(state, text) is not { } wanted)
             return (await engine.ListNetworksAsync(ct)).FirstOrDefault(network => network.IsNamed(text))?.Name ?? text;
         RequireAttachable(wanted);
-        for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < WaitLimit;)
+        for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < WaitTimeout;)
         {
             if ((await engine.ListNetworksAsync(ct)).FirstOrDefault(network => network.ClusterId == wanted.Key)
                 is { } found)
                 return found.Name;
-            await Task.Delay(WaitPoll, time, ct);
+            await Task.Delay(PollInterval, time, ct);
         }
         throw ApiException.Unavailable(
             $"the Docker engine of {engine.Name} does not have network {text} yet: run 'swarmnet doctor' there");
@@ -87,11 +92,15 @@ internal static class NetworkIds
                 + "were created with --attachable");
     }
 
-    private static async Task<IReadOnlyList<EngineNetwork>> KnowingAsync(
-        NodeEngine engine, IEnumerable<string> ids, CancellationToken ct) =>
-        engine.KnownNetworks is var known && ids.ToHashSet().IsSubsetOf(known.Select(network => network.Id))
-            ? known
+    /// <summary>The cached networks, or a fresh list if the cache lacks one of the ids.</summary>
+    private static async Task<IReadOnlyList<EngineNetwork>> NetworksWithAsync(
+        NodeEngine engine, IEnumerable<string> ids, CancellationToken ct)
+    {
+        var cached = engine.KnownNetworks;
+        return ids.ToHashSet().IsSubsetOf(cached.Select(network => network.Id))
+            ? cached
             : await engine.ListNetworksAsync(ct);
+    }
 
     private static string ToClient(EngineView view, IReadOnlyList<EngineNetwork> networks, string id) =>
         networks.FirstOrDefault(network => network.Id == id) switch

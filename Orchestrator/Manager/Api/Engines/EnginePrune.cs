@@ -8,8 +8,8 @@ using Orchestrator.Manager.Api.Networks;
 namespace Orchestrator.Manager.Api.Engines;
 
 /// <summary>
-/// Prunes an engine that has objects which the cluster uses. The engine's own prune cannot spare objects by name, so
-/// this selects as the engine would, and deletes one by one.
+/// Prunes an engine that has objects which the cluster uses. The engine's own prune cannot exclude objects by name,
+/// so this class selects objects as the engine would, and deletes them one by one.
 /// </summary>
 internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngine engine)
 {
@@ -20,7 +20,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     private readonly CancellationToken _ct = http.RequestAborted;
 
     public static bool IncludesNamedVolumes(HttpContext http) =>
-        http.Version() < AnonymousPrune || Switch(http, "all", byDefault: false);
+        http.Version() < AnonymousPrune || Flag(http, "all", byDefault: false);
 
     /// <summary>The engine's own prune. It lasts as long as the client waits.</summary>
     public async Task<JsonNode> ByEngineAsync()
@@ -47,9 +47,10 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         foreach (var network in (await engine.GetAsync("/networks", _ct)).Items())
         {
             var (name, labels) = (network.Text("Name"), network.Map("Labels"));
-            if (network.Text("Scope") != PredefinedNetworks.LocalScope || network.IsTrue("ConfigOnly")
-                || NodeNetworks.Has(name) || name == "docker_gwbridge" || labels.ContainsKey(LabelNames.ClusterId)
-                || attached.Contains(name) || attached.Contains(network.Text("Id")))
+            var isLocal = network.Text("Scope") == PredefinedNetworks.LocalScope && !network.IsTrue("ConfigOnly");
+            if (!isLocal || IsInfrastructure(name, labels))
+                continue;
+            if (attached.Contains(name) || attached.Contains(network.Text("Id")))
                 continue;
             if (!DateTimeOffset.TryParse(network.Text("Created"), CultureInfo.InvariantCulture, out var created))
                 created = DateTimeOffset.MaxValue;
@@ -91,16 +92,16 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     {
         if (!_guard.IsInCluster)
             return null;
-        var (filter, onlyDangling) = (FilterOf("dangling", "until"), Switch(http, "dangling", byDefault: true));
+        var (filter, onlyDangling) = (FilterOf("dangling", "until"), Flag(http, "dangling", byDefault: true));
         var selected = (await engine.GetAsync("/images/json", _ct)).Items()
             .Where(image => !onlyDangling || KeptImages.TagsOf(image).Length == 0).ToArray();
         var kept = await _guard.KeptImagesAsync(_ct);
         await _guard.UnpinAsync(kept, selected, _ct);
         if (selected.All(image => kept.UseOf(image) is null))
             return null;
-        var ofContainers = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
+        var usedImageIds = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
             .Select(container => container.Text("ImageID")).ToHashSet();
-        var unused = selected.Where(image => kept.UseOf(image) is null && !ofContainers.Contains(image.Text("Id"))
+        var unused = selected.Where(image => kept.UseOf(image) is null && !usedImageIds.Contains(image.Text("Id"))
             && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(image.Number("Created")), image.Map("Labels"))).ToArray();
         var before = unused.Length == 0 ? null : await DiskUsageAsync("image");
         var deleted = new List<JsonNode>();
@@ -122,13 +123,11 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             return null;
         var filter = FilterOf("until");
         var unused = (await engine.GetAsync("/containers/json?all=1", _ct)).Items()
-            .Where(one => one.Text("State") is "created" or "exited" or "dead"
-                && !one.Map("Labels").ContainsKey(LabelNames.TaskId) && !one.Map("Labels").ContainsKey(LabelNames.Inert)
-                && !one.Map("Labels").ContainsKey("com.docker.swarm.task.id") // keeps data after an import
-                && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(one.Number("Created")), one.Map("Labels")))
-            .Select(one => one.Text("Id")).ToArray();
+            .Where(item => item.Text("State") is "created" or "exited" or "dead" && !IsManaged(item.Map("Labels"))
+                && filter.Fits(DateTimeOffset.FromUnixTimeSeconds(item.Number("Created")), item.Map("Labels")))
+            .Select(item => item.Text("Id")).ToArray();
         var sizes = (unused.Length == 0 ? null : await DiskUsageAsync("container")).Field("Containers").Items()
-            .ToLookup(one => one.Text("Id"), one => Math.Max(0, one.Number("SizeRw")));
+            .ToLookup(item => item.Text("Id"), item => Math.Max(0, item.Number("SizeRw")));
         var deleted = new List<string>();
         foreach (var id in unused)
             if (await TryDeleteAsync($"/containers/{id}") is not null)
@@ -139,6 +138,14 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         };
     }
 
+    private static bool IsInfrastructure(string network, ImmutableSortedDictionary<string, string> labels) =>
+        NodeNetworks.Has(network) || network == "docker_gwbridge" || labels.ContainsKey(LabelNames.ClusterId);
+
+    /// <summary>Includes the containers of Swarm mode tasks, which still hold data after an import.</summary>
+    private static bool IsManaged(ImmutableSortedDictionary<string, string> labels) =>
+        labels.ContainsKey(LabelNames.TaskId) || labels.ContainsKey(LabelNames.Inert)
+        || labels.ContainsKey("com.docker.swarm.task.id");
+
     /// <summary>Without force, the engine deletes an image with several names only name by name.</summary>
     private static IEnumerable<string> NamesOf(JsonNode image) => KeptImages.TagsOf(image)
         .Concat(image.Texts("RepoDigests").Where(digest => !digest.StartsWith('<'))).DefaultIfEmpty(image.Text("Id"));
@@ -146,7 +153,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
     private PruneFilter FilterOf(params string[] keys) =>
         new(ListFilters.Of(http, ["label", "label!", EngineFilters.Node, .. keys]), context.Time.GetUtcNow());
 
-    private static bool Switch(HttpContext http, string key, bool byDefault) => ListFilters.Unchecked(http)[key] switch
+    private static bool Flag(HttpContext http, string key, bool byDefault) => ListFilters.Unchecked(http)[key] switch
     {
         [] => byDefault,
         ["1"] => true,
@@ -168,7 +175,7 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         }
     }
 
-    /// <summary>Waits as long as the client does: deleting a large volume takes long.</summary>
+    /// <summary>Has no timeout, because deleting a large volume is slow.</summary>
     /// <returns>the engine's report; null if the object is gone, or a container uses it</returns>
     private async Task<JsonNode[]?> TryDeleteAsync(string target)
     {

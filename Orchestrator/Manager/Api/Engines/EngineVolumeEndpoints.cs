@@ -12,7 +12,10 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Docker's routes for volumes. On a cluster, <c>NODE/NAME</c> names the volume of one node.</summary>
+/// <summary>
+/// Docker's routes for volumes. On a cluster, <c>NODE/NAME</c> names the volume of one node. An unplaced volume has
+/// been created in the cluster's state, but on no node yet.
+/// </summary>
 internal sealed partial class EngineVolumeEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -56,7 +59,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var target = EngineFilters.TargetOf(http, filters);
         var (found, missing) = await view.Only(filters[EngineFilters.Node])
             .ListAsync(http, engine => engine.GetAsync(target, http.RequestAborted, http.Version()));
-        var holders = HoldersOf(view, found, isFiltered: filters.Keys.Any(key => key != EngineFilters.Node));
+        var owners = OwnersOf(view, found, isFiltered: filters.Keys.Any(key => key != EngineFilters.Node));
         // Compose compares these names with its containers' mounts, and recreates a container if they differ.
         var isCompose = EngineFilters.AreOfCompose(filters);
         var placed = new List<JsonNode>();
@@ -67,11 +70,12 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
                     volume["Name"] = ListedName(volume.Text("Name"), engine);
                 placed.Add(WithNode(volume, engine));
             }
+        // The volumes of unreachable nodes come from their last reports.
         var lastKnown = missing.SelectMany(node => ReportedNames(node.Engine)
             .Select(name => new UnplacedVolume { Name = ListedName(name, node.Engine), Driver = "Host Down" })
-            .Where(volume => filters["dangling"].Count == 0 && Fits(volume)));
+            .Where(volume => filters["dangling"].Count == 0 && Matches(volume)));
         var listed = placed.Select(volume => volume.Text("Name")).ToHashSet();
-        var unplaced = (view.Manager?.Store.Current.UnplacedVolumes.Values ?? []).Where(volume => Fits(volume)
+        var unplaced = (view.Manager?.Store.Current.UnplacedVolumes.Values ?? []).Where(volume => Matches(volume)
             && !listed.Contains(volume.Name)
             && filters[EngineFilters.Node].Count == 0 && filters.Any("dangling", value => value is "true" or "1"));
         await JsonTree.RespondAsync(http, new JsonObject
@@ -80,19 +84,19 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             ["Warnings"] = missing.IsEmpty ? null : missing.Select(node => node.Error).ToJson(),
         });
 
-        bool Fits(UnplacedVolume volume) => filters.Labels("label", volume.Labels)
+        bool Matches(UnplacedVolume volume) => filters.Labels("label", volume.Labels)
             && filters.Any("name", part => volume.Name.Contains(part, StringComparison.Ordinal))
             && filters.Any("driver", driver => driver == volume.Driver);
 
-        // A listed name must mean this volume in the client's next request.
+        // A listed name must identify this volume in the client's next request.
         string ListedName(string name, NodeEngine engine) =>
-            holders[name].Any(other => other != engine) || MeansAnotherCopy(view, name, engine)
+            owners[name].Any(other => other != engine) || ResolvesToOtherCopy(view, name, engine)
                 ? $"{engine.Name}/{name}"
                 : name;
     }
 
     /// <summary>The engines by the names of their volumes. A node's last report completes a partial list.</summary>
-    private static ILookup<string, NodeEngine> HoldersOf(
+    private static ILookup<string, NodeEngine> OwnersOf(
         EngineView view, ImmutableArray<(NodeEngine Engine, JsonNode Value)> lists, bool isFiltered)
     {
         var listed = lists.SelectMany(
@@ -110,8 +114,11 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, CurrentCopyOf(view, text) ?? text);
         results.RequireUnique("volume", text);
-        await JsonTree.RespondAsync(http, results.Found is [var (engine, volume)] ? WithNode(volume, engine)
-            : Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
+        if (results.Found is [var (engine, volume)])
+            await JsonTree.RespondAsync(http, WithNode(volume, engine));
+        else
+            await JsonTree.RespondAsync(
+                http, Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
     }
 
     private static async Task CreateAsync(HttpContext http, EngineView view)
@@ -157,12 +164,13 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             StatusCodes.Status201Created);
     }
 
-    /// <summary>Asks the engines, because a node's report lacks a plugin that was installed just now.</summary>
+    /// <summary>Queries the engines, because a node's report lacks a plugin that was just installed.</summary>
     private static async Task RequireDriverAsync(EngineView view, string driver, CancellationToken ct)
     {
         if (driver == "local")
             return;
-        var (found, missing) = await view.CallAllAsync(one => one.GetAsync("/info", ct), EngineView.ListPatience, ct);
+        var (found, missing) = await view.CallAllAsync(
+            engine => engine.GetAsync("/info", ct), EngineView.ListPatience, ct);
         var drivers = found.SelectMany(info => info.Value.Field("Plugins").Texts("Volume"));
         if (missing.IsEmpty && !drivers.Any(name => name == driver || name == $"{driver}:latest"))
             throw ApiException.Missing($"volume plugin \"{driver}\" not found on any node: install it first");
@@ -180,7 +188,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         {
             await new EngineGuard(context, engine)
                 .RequireUnusedVolumeAsync(volume.Text("Name"), http.Flag("force"), http.RequestAborted);
-            if (MeansAnotherCopy(view, text, engine))
+            if (ResolvesToOtherCopy(view, text, engine))
                 throw ApiException.Conflict($"volume {text} has several copies: see swarmnet volume ls"
                     + $"{Namespaces.Flag(EngineNames.NamespaceOf(text))}, and name one as NODE/NAME");
             var name = Uri.EscapeDataString(volume.Text("Name"));
@@ -211,7 +219,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
             ? $"{copy.NodeId}/{copy.EngineName}"
             : null;
 
-    private static bool MeansAnotherCopy(EngineView view, string text, NodeEngine engine) =>
+    private static bool ResolvesToOtherCopy(EngineView view, string text, NodeEngine engine) =>
         CurrentCopyOf(view, text) is { } current && current != $"{engine.Node!.Id}/{text}";
 
     private static UnplacedVolume? Unplaced(EngineView view, string name) =>

@@ -12,7 +12,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
-/// <summary>The list of routes, and the gateway's settings.</summary>
+/// <summary>Serves the list of routes and the gateway's settings.</summary>
 internal sealed class RouteEndpoints(ApiContext context)
 {
     private const string Settings = "/swarmnet/v1/gateway";
@@ -98,9 +98,13 @@ internal sealed class RouteEndpoints(ApiContext context)
         await Respond.EmptyAsync(http);
     }
 
-    private static ImmutableArray<string>? Ranges(string field, IReadOnlyList<string>? texts) =>
-        texts is null ? null
-        : texts.Count > MaxRanges ? throw ApiException.Bad($"{field}: at most {MaxRanges} entries are allowed")
-        : [.. texts.Select(text => GatewayOptions.ParseCidr(text ?? "") ?? throw ApiException.Bad(
+    private static ImmutableArray<string>? Ranges(string field, IReadOnlyList<string>? texts)
+    {
+        if (texts is null)
+            return null;
+        if (texts.Count > MaxRanges)
+            throw ApiException.Bad($"{field}: at most {MaxRanges} entries are allowed");
+        return [.. texts.Select(text => GatewayOptions.ParseCidr(text ?? "") ?? throw ApiException.Bad(
             $"{field}: '{text}' is not an IP address or a CIDR range such as 10.0.0.0/8")).Distinct()];
+    }
 }

@@ -19,8 +19,8 @@ internal static class ImagePolicy
     {
         var prefix = entry.TrimEnd('/');
         var host = prefix.Split('/')[0];
-        return (host.AsSpan().ContainsAny('.', ':') || host == "localhost") && RepositoryOf(prefix + Probe) is { } name
-            && name.EndsWith(Probe, StringComparison.Ordinal)
+        var isHost = host.AsSpan().ContainsAny('.', ':') || host == "localhost";
+        return isHost && RepositoryOf(prefix + Probe) is { } name && name.EndsWith(Probe, StringComparison.Ordinal)
             ? name[..^Probe.Length]
             : throw ApiException.Bad($"AllowedRegistries: '{entry}' is not a valid registry: expected a host with an "
                 + "optional path, such as ghcr.io/team or docker.io/library");
@@ -45,38 +45,40 @@ internal static class ImagePolicy
 
     private static void Admit(StateSnapshot state, ServiceSpec spec, string image)
     {
-        var space = Namespaces.FromStored(spec.Namespace);
-        Require(state, space, image);
+        var ns = Namespaces.FromStored(spec.Namespace);
+        Require(state, ns, image);
         // An engine finds an image by any prefix of its ID.
         if (spec.Restrictions.HasFlag(HostRestrictions.NoProcessRuntime) && RepositoryOf(image) is null
-            && ImageCatalog.Copies(state).Any(copy => (PrivateImages.OwnerOf(copy.Image.Reference) ?? space) != space))
+            && ImageCatalog.Copies(state).Any(copy => (PrivateImages.OwnerOf(copy.Image.Reference) ?? ns) != ns))
             throw ApiException.Forbidden(
                 $"image {image} may be the ID of another namespace's image: specify it as NAME:TAG");
     }
 
-    /// <param name="space">the name of the namespace that is to run the image</param>
-    /// <exception cref="ApiException">the image belongs to another namespace, or comes from another registry
-    /// </exception>
-    public static void Require(StateSnapshot state, string space, string image)
+    /// <param name="ns">the name of the namespace that is to run the image</param>
+    /// <exception cref="ApiException">the image belongs to another namespace or another registry</exception>
+    public static void Require(StateSnapshot state, string ns, string image)
     {
         var owner = PrivateImages.OwnerOf(image);
         if (owner is null)
             Require(state, image);
-        else if (owner != space)
+        else if (owner != ns)
             throw ApiException.Forbidden($"image {image} is private to namespace {owner}: build it in namespace "
-                + $"{space}, or share it through a registry");
+                + $"{ns}, or share it through a registry");
     }
 
     /// <exception cref="ApiException">the image comes from another registry</exception>
     public static void Require(StateSnapshot state, string image)
     {
-        if (state.Access?.AllowedRegistries is { IsEmpty: false } allowed && !(RepositoryOf(image) is { } name
-            && allowed.Any(entry => $"{name}/".StartsWith($"{entry}/", StringComparison.Ordinal))))
+        if (state.Access?.AllowedRegistries is not { IsEmpty: false } allowed)
+            return;
+        var isAllowed = RepositoryOf(image) is { } name
+            && allowed.Any(entry => $"{name}/".StartsWith($"{entry}/", StringComparison.Ordinal));
+        if (!isAllowed)
             throw ApiException.Forbidden(
                 $"image {image} is not from an allowed registry: this cluster allows {string.Join(", ", allowed)}");
     }
 
-    /// <returns><c>docker.io/library/nginx</c>; null for what may be an image id or its prefix</returns>
+    /// <returns>a name like <c>docker.io/library/nginx</c>; null if the text may be an image id or its prefix</returns>
     private static string? RepositoryOf(string image) =>
         ImageName.TryParse(image, out var name) && name.Name != "sha256" && !image.All(char.IsAsciiHexDigit)
             ? $"{name.Registry.ToLowerInvariant()}/{name.Path}"

@@ -62,9 +62,12 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
     /// </summary>
     private void Write(PooledBuffer buffer, LogLine line)
     {
-        if (shape.NamesContainers && line.Container.Length == 0 && store.Current is var state
-            && state.Task(line.TaskId) is { } task)
-            line = line with { Container = ContainerChoice.MainName(state, task) };
+        if (shape.NamesContainers && line.Container.Length == 0)
+        {
+            var state = store.Current;
+            if (state.Task(line.TaskId) is { } task)
+                line = line with { Container = ContainerChoice.MainName(state, task) };
+        }
         if (line.Stream != LogStream.System)
             LogFrame.Write(buffer, line, TaskOf(line), shape);
         else if (follow)
@@ -73,14 +76,15 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
             _problems.Add($"{NameOf(line)}: {System.Text.Encoding.UTF8.GetString(line.Text.Span).TrimEnd('\n')}");
     }
 
-    /// <summary><c>web.1 on host2</c>.</summary>
+    /// <summary>For example <c>web.1 on host2</c>.</summary>
     private string NameOf(LogLine line)
     {
         var state = store.Current;
-        return TaskOf(line) is not { } task ? $"task {line.TaskId}"
-            : task.NodeId is { } node && state.Node(node) is { } known
-                ? $"{state.NameOf(task)} on {known.Description.Hostname}"
-                : state.NameOf(task);
+        if (TaskOf(line) is not { } task)
+            return $"task {line.TaskId}";
+        return task.NodeId is { } node && state.Node(node) is { } known
+            ? $"{state.NameOf(task)} on {known.Description.Hostname}"
+            : state.NameOf(task);
     }
 
     private ServiceTask? TaskOf(LogLine line) => store.Current.Task(line.TaskId);

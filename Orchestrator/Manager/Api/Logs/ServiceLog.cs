@@ -12,10 +12,10 @@ namespace Orchestrator.Manager.Api.Logs;
 /// </summary>
 internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceId> services, LogOptions options)
 {
-    private const int Buffered = 256;
+    private const int BufferedLines = 256;
 
     private readonly Channel<LogLine> _lines = Channel.CreateBounded<LogLine>(
-        new BoundedChannelOptions(Buffered) { SingleReader = true });
+        new BoundedChannelOptions(BufferedLines) { SingleReader = true });
 
     private readonly HashSet<string> _known = new(StringComparer.Ordinal);
 
@@ -49,7 +49,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         }
     }
 
-    private IReadOnlyList<ServiceTask> All(StateSnapshot state) => New(state, TasksIn(state));
+    private IReadOnlyList<ServiceTask> All(StateSnapshot state) => TakeNew(state, TasksIn(state));
 
     private IEnumerable<ServiceTask> TasksIn(StateSnapshot state) =>
         services.SelectMany(service => state.TasksOf(service).Values);
@@ -81,7 +81,7 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         var fromStart = options with { Tail = -1, Since = null };
         await foreach (var change in manager.Store.WatchAsync(first.Index, stop.Token))
         {
-            if (New(change.Snapshot, Changed(change)) is { Count: > 0 } tasks)
+            if (TakeNew(change.Snapshot, Changed(change)) is { Count: > 0 } tasks)
                 readers.Add(PumpAsync(tasks, fromStart, stop));
             readers.RemoveAll(reader => reader.IsCompletedSuccessfully);
             if (services.All(service => change.Snapshot.Service(service) is null))
@@ -90,13 +90,13 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     }
 
     /// <summary>A failed reader cancels all the others, so that the log has no unreported gap.</summary>
-    private async Task PumpAsync(IReadOnlyList<ServiceTask> tasks, LogOptions part, CancellationTokenSource stop)
+    private async Task PumpAsync(IReadOnlyList<ServiceTask> tasks, LogOptions readOptions, CancellationTokenSource stop)
     {
         var completed = false;
         try
         {
             if (tasks.Count > 0)
-                await foreach (var line in manager.ReadLogsAsync(tasks, part, stop.Token))
+                await foreach (var line in manager.ReadLogsAsync(tasks, readOptions, stop.Token))
                     await _lines.Writer.WriteAsync(line, stop.Token);
             completed = true;
         }
@@ -115,20 +115,26 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
         : TasksIn(change.Snapshot);
 
     /// <summary>The selected tasks that have a log and no reader yet. Marks them as known.</summary>
-    private IReadOnlyList<ServiceTask> New(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
+    private IReadOnlyList<ServiceTask> TakeNew(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
     [
         .. tasks.Where(task => HasLog(task) && IsWanted(task) && ContainerChoice.Has(state, task, options.Container)
             && _known.Add(task.Key)),
     ];
 
     private bool IsWanted(ServiceTask task) => Only.Length == 0
-        || Only == task.Slot.ToString(CultureInfo.InvariantCulture)
-        || (!Only.All(char.IsAsciiDigit) && task.Key.StartsWith(Only, StringComparison.Ordinal)) // 7 is a slot
-        || (task.NodeId is { } node && (node.Value == Only
-            || manager.State.Node(node)?.Description.Hostname == Only));
+        || Only == task.Slot.ToString(CultureInfo.InvariantCulture) || MatchesIdPrefix(task) || MatchesNode(task);
+
+    /// <summary>A number always selects a slot, never an id.</summary>
+    private bool MatchesIdPrefix(ServiceTask task) =>
+        !Only.All(char.IsAsciiDigit) && task.Key.StartsWith(Only, StringComparison.Ordinal);
+
+    private bool MatchesNode(ServiceTask task) =>
+        task.NodeId is { } node && (node.Value == Only || manager.State.Node(node)?.Description.Hostname == Only);
 
     /// <summary>An init container has a log even if the main container never starts.</summary>
     private bool HasLog(ServiceTask task) => task.NodeId is not null
-        && (task.Status.State is >= TaskState.Starting and not TaskState.Rejected || task.Status.Containers.Any(
-            one => one.ContainerId.Length > 0 && (options.AllContainers || one.Name == options.Container)));
+        && (task.Status.State is >= TaskState.Starting and not TaskState.Rejected || HasSelectedContainer(task));
+
+    private bool HasSelectedContainer(ServiceTask task) => task.Status.Containers.Any(container =>
+        container.ContainerId.Length > 0 && (options.AllContainers || container.Name == options.Container));
 }

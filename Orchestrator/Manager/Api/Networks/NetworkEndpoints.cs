@@ -48,7 +48,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task InspectAsync(HttpContext http)
     {
         var (name, scope) = (http.RouteText("id"), http.Argument("scope"));
-        // A client asks for a predefined network in the swarm's scope before it attaches a service to it.
+        // A client looks up a predefined network in swarm scope before it attaches a service to it.
         if (HostEngine(http) is { } host && !IsInCluster(http, name)
             && (context.Manager is null || scope != PredefinedNetworks.SwarmScope))
         {
@@ -57,7 +57,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         }
         var network = PredefinedNetworks.Find(name, scope)
             ?? (scope is "" or PredefinedNetworks.LocalScope ? await FindLocalAsync(http, name) : null)
-            ?? OfCluster(http, name, scope);
+            ?? FindInCluster(http, name, scope);
         // Only the engine knows the containers of a local network, and the subnet of its default bridge.
         var path = $"/networks/{PredefinedNetworks.NameOf(name) ?? network.Id}";
         if (network.Scope == PredefinedNetworks.LocalScope && await RespondingEngineAsync(http) is { } engine
@@ -80,7 +80,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             || (text.Length >= PredefinedNetworks.ShortId && network.Id.StartsWith(text, StringComparison.Ordinal)));
     }
 
-    private NetworkDto OfCluster(HttpContext http, string name, string scope)
+    private NetworkDto FindInCluster(HttpContext http, string name, string scope)
     {
         if (scope == PredefinedNetworks.LocalScope)
             throw ApiException.Missing($"network {name} not found in the scope {scope}");
@@ -114,14 +114,14 @@ internal sealed class NetworkEndpoints(ApiContext context)
             http, StatusCodes.Status201Created, created, WireJson.Default.NetworkCreateResponseDto);
     }
 
-    /// <summary>Without a driver, one engine creates a bridge and a cluster an overlay. Containers can join both.
-    /// </summary>
-    private NetworkCreateDto WithDefaults(HttpContext http, NetworkCreateDto network) =>
-        !string.IsNullOrEmpty(network.Driver) || network.Scope == PredefinedNetworks.SwarmScope || network.Ingress
-            ? network
-        : HostEngine(http) is not null || network.Scope == PredefinedNetworks.LocalScope
-            ? network with { Driver = "bridge" }
-        : network with { Attachable = true };
+    /// <summary>The default driver is bridge on one engine, and an attachable overlay on a cluster.</summary>
+    private NetworkCreateDto WithDefaults(HttpContext http, NetworkCreateDto network)
+    {
+        if (!string.IsNullOrEmpty(network.Driver) || network.Scope == PredefinedNetworks.SwarmScope || network.Ingress)
+            return network;
+        var isLocal = HostEngine(http) is not null || network.Scope == PredefinedNetworks.LocalScope;
+        return isLocal ? network with { Driver = "bridge" } : network with { Attachable = true };
+    }
 
     private async Task<NetworkCreateResponseDto> CreateAsync(HttpContext http, NetworkCreateDto network)
     {
@@ -147,9 +147,9 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         var name = http.RouteText("id");
-        if (PredefinedNetworks.NameOf(name) is { } own)
+        if (PredefinedNetworks.NameOf(name) is { } predefined)
             throw new ApiException(
-                StatusCodes.Status403Forbidden, $"{own} is a pre-defined network and cannot be removed",
+                StatusCodes.Status403Forbidden, $"{predefined} is a pre-defined network and cannot be removed",
                 ErrorCodes.PredefinedNetwork);
         if (HostEngine(http) is { } host && !IsInCluster(http, name) && !await IsClusterCopyAsync(host, name, http))
         {
@@ -192,7 +192,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             WireJson.Default.NetworkPruneResponseDto);
     }
 
-    /// <summary>Without a node filter, only this host's: the list of networks shows no other node's.</summary>
+    /// <summary>Without a node filter, only this host's engine: the network list omits other engines too.</summary>
     private async Task<ImmutableArray<NodeEngine>> EnginesToPruneAsync(HttpContext http, IReadOnlyList<string> nodes)
     {
         if (nodes.Count == 0)

@@ -8,24 +8,24 @@ namespace Orchestrator.Manager.Api.Networks;
 internal static class NetworkSharing
 {
     /// <param name="state">the view of the network's own namespace</param>
-    /// <param name="names">of namespaces, as users write them</param>
+    /// <param name="names">namespace names, as users write them</param>
     public static IEnumerable<Change> Share(StateSnapshot state, string text, IReadOnlyList<string> names)
     {
-        var network = Own(state, text);
+        var network = FindOwned(state, text);
         if (network.Spec.Ingress)
             throw ApiException.Bad("the ingress network cannot be shared: it connects no tasks to each other");
         var added = Stored(state, network, names).Except(network.SharedWith).ToArray();
         if (added.Length == 0)
             return [];
-        if (state.Nodes.Values.FirstOrDefault(MixesNames) is { } older)
+        if (state.Nodes.Values.FirstOrDefault(LeaksDnsNames) is { } older)
             throw ApiException.Unavailable($"shared networks are not available yet: node {older.Description.Hostname} "
                 + "runs an older version of swarmnet; upgrade it", ErrorCodes.UpgradeRequired);
-        if (added.FirstOrDefault(space => state.In(space).NetworkNamed(network.Spec.Name) is not null) is { } taken)
+        if (added.FirstOrDefault(ns => state.In(ns).NetworkNamed(network.Spec.Name) is not null) is { } taken)
             throw ApiException.Conflict(
                 $"namespace {Namespaces.FromStored(taken)} already has a network named {network.Spec.Name}");
         return
         [
-            .. added.Select(space => state.All(StoredKinds.Namespaces).GetValueOrDefault(space))
+            .. added.Select(ns => state.All(StoredKinds.Namespaces).GetValueOrDefault(ns))
                 .OfType<ClusterNamespace>().Select(Change.Require),
             Change.Update(network with
             {
@@ -39,33 +39,33 @@ internal static class NetworkSharing
     /// <inheritdoc cref="Share"/>
     public static IEnumerable<Change> Unshare(StateSnapshot state, string text, IReadOnlyList<string> names)
     {
-        var network = Own(state, text);
+        var network = FindOwned(state, text);
         var removed = Stored(state, network, names).Intersect(network.SharedWith).ToArray();
         List<Change> changes = [Change.Update(network with { SharedWith = network.SharedWith.RemoveRange(removed) })];
-        foreach (var space in removed)
+        foreach (var ns in removed)
         {
-            var users = NetworkUsers.Keeping(state.In(space), network.Id);
+            var users = NetworkUsers.Keeping(state.In(ns), network.Id);
             var user = users.Services.FirstOrDefault()?.Spec
                 ?? users.Tasks.Where(task => !NetworkWrites.IsAbandoned(state, task)).Select(state.SpecOf)
                     .FirstOrDefault();
             if (user is not null)
                 throw ApiException.Conflict(
                     $"network {network.Spec.Name} is in use by service {user.Name} of namespace "
-                    + $"{Namespaces.FromStored(space)}: detach it, and wait for its tasks to stop", ErrorCodes.InUse);
+                    + $"{Namespaces.FromStored(ns)}: detach it, and wait for its tasks to stop", ErrorCodes.InUse);
             if (users.Names is [var name, ..])
                 throw ApiException.Conflict(
                     $"network {network.Spec.Name} is in use by service name {name.Spec.Name} of namespace "
-                    + $"{Namespaces.FromStored(space)}: remove the name first", ErrorCodes.InUse);
+                    + $"{Namespaces.FromStored(ns)}: remove the name first", ErrorCodes.InUse);
             changes.AddRange(users.Tasks.Select(task => NetworkWrites.Detach(task, network.Id)));
         }
         return removed.Length == 0 ? [] : changes;
     }
 
-    /// <summary>Its DNS server would give the default namespace's tasks the names of other namespaces.</summary>
-    private static bool MixesNames(Node node) => node is { IsDown: false, Description.Networking: not null }
+    /// <summary>An older agent's DNS server would expose other namespaces' names to the default namespace.</summary>
+    private static bool LeaksDnsNames(Node node) => node is { IsDown: false, Description.Networking: not null }
         && !node.Description.Abilities.HasFlag(AgentAbilities.Teams);
 
-    private static SwarmNetwork Own(StateSnapshot state, string text)
+    private static SwarmNetwork FindOwned(StateSnapshot state, string text)
     {
         var network = Lookups.Network(state, text);
         return network.Namespace == state.Scope ? network : throw ApiException.Bad(
@@ -76,10 +76,14 @@ internal static class NetworkSharing
     private static IEnumerable<string> Stored(StateSnapshot state, SwarmNetwork network, IReadOnlyList<string> names) =>
         names.Count == 0
             ? throw ApiException.Bad("namespace: at least one is required")
-            : names.Select(name =>
-                name == Namespaces.FromStored(network.Namespace)
-                    ? throw ApiException.Bad($"network {network.Spec.Name} belongs to namespace {name} itself")
-                : name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(name)
-                    ? Namespaces.ToStored(name)
-                : throw ApiException.Missing($"namespace {name} not found"));
+            : names.Select(name => StoredName(state, network, name));
+
+    private static string StoredName(StateSnapshot state, SwarmNetwork network, string name)
+    {
+        if (name == Namespaces.FromStored(network.Namespace))
+            throw ApiException.Bad($"network {network.Spec.Name} belongs to namespace {name} itself");
+        if (name != Namespaces.Default && !state.All(StoredKinds.Namespaces).ContainsKey(name))
+            throw ApiException.Missing($"namespace {name} not found");
+        return Namespaces.ToStored(name);
+    }
 }

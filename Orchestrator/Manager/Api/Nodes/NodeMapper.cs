@@ -35,11 +35,11 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
     {
         { Status.Message: { Length: > 0 } message } => message,
         { Description.RuntimeError: { Length: > 0 } error } => error,
-        _ => node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var reason)
-            ? $"the disk is full, so the node takes no new tasks: {reason}"
-            : MemoryPressure.Of(node) is { } pressure
-            ? $"the node is under memory pressure and takes no new tasks: {pressure}"
-            : "",
+        _ when node.Description.EngineLabels.TryGetValue(LabelNames.DiskFull, out var reason) =>
+            $"the disk is full, so the node takes no new tasks: {reason}",
+        _ when MemoryPressure.Of(node) is { } pressure =>
+            $"the node is under memory pressure and takes no new tasks: {pressure}",
+        _ => "",
     };
 
     /// <summary>A ready node whose engine is down shows as disconnected, because it cannot start tasks.</summary>

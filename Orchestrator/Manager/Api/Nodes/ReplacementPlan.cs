@@ -10,8 +10,9 @@ using Orchestrator.Manager.Api.Backups;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
-/// Decides what becomes of a dead node's volumes in one namespace. The volumes of a task go to one node, or are all
-/// left alone. One instance for each request.
+/// Plans the restore of a dead node's volumes in one namespace, for one request. Volumes that share a task form a
+/// group, which is restored to one node or skipped as a whole. Each candidate node is tried with a preview. A copy is
+/// a volume's record for one node; its lineage changes when a reset or a failover replaces the data.
 /// </summary>
 internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot state, DeadNode dead)
 {
@@ -28,10 +29,10 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         var copies = state.VolumesOn(dead.Id).Where(copy => copy.Namespace == manager.Namespace)
             .OrderBy(copy => RestorePreviews.OpenRestoreOf(state, copy.PlainName) is null).ToList();
-        _warnings.AddRange(copies.Where(HasStartedOver).Select(copy =>
+        _warnings.AddRange(copies.Where(WasReplaced).Select(copy =>
             $"volume {copy.PlainName} was reset or has failed over, and keeps its current data. To return to its "
             + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}"));
-        // A load in progress comes last: its task may wait for a volume whose restore has not been started.
+        // A restore in progress comes last: its task may wait for a volume whose restore has not been started.
         var remaining = copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
             .OrderBy(copy => copy.IsStale).ToList();
         while (remaining is [var first, ..])
@@ -49,14 +50,17 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         };
     }
 
-    private bool HasStartedOver(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && _catalog.BackupsOf(copy.Namespace, copy.PlainName).LastOrDefault(run => run.Phase == BackupPhase.Succeeded)
-            ?.Lineage == copy.Lineage
+    /// <summary>The newest backup holds this copy's data, but a reset or a failover has replaced the copy.</summary>
+    private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
+        && LastBackup(copy.Namespace, copy.PlainName)?.Lineage == copy.Lineage
         && CurrentCopies.Of(state, copy.Name).All(current => current.Lineage != copy.Lineage);
+
+    private BackupRun? LastBackup(string ns, string volume) =>
+        _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
 
     private async Task<List<LostVolumeDto>> PlanAsync(List<Volume> group, CancellationToken ct)
     {
-        var rows = group.ConvertAll(copy => RowOf(copy, group) with { Reason = ReasonToLeave(copy) });
+        var rows = group.ConvertAll(copy => RowOf(copy, group) with { Reason = SkipReason(copy) });
         if (CanRestore(rows))
             rows = await PreviewAsync(group, ct);
         if (rows.Find(row => row.Reason is not null) is { } blocked)
@@ -68,17 +72,16 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         return rows;
     }
 
-    /// <summary>From the stored runs. A user who sees no backup may give up data that can be restored.</summary>
+    /// <summary>Shows the last stored backup, so that the user does not abandon data that can be restored.</summary>
     private void AddLastBackup(LostVolumeDto row)
     {
-        var last = _catalog.BackupsOf(manager.Namespace, _catalog.SavedAs(manager.Namespace, row.Name))
-            .LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
+        var last = LastBackup(manager.Namespace, _catalog.SavedAs(manager.Namespace, row.Name));
         (row.Snapshot, row.SnapshotTime) = (last?.Snapshot, last?.PhaseStartedAt);
     }
 
     private static bool CanRestore(List<LostVolumeDto> rows) => rows.TrueForAll(row => row.Reason is null);
 
-    private string? ReasonToLeave(Volume copy)
+    private string? SkipReason(Volume copy)
     {
         var arguments = EngineNames.Arguments(copy.Name);
         if (RestorePreviews.OpenRestoreOf(state, copy.PlainName) is not null)
@@ -154,8 +157,10 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
     {
         Name = copy.PlainName,
         Group = group[0].PlainName,
-        Needed = copy.IsStale || _users.UsersOf(copy).Any(user => user.OnlyNode is null
-            && !state.TasksOf(user.ServiceId).Values.Any(
-                task => task.Status.Serves && !NodeFitness.IsLost(state, task))),
+        Needed = copy.IsStale
+            || _users.UsersOf(copy).Any(user => user.OnlyNode is null && !HasServingTask(user.ServiceId)),
     };
+
+    private bool HasServingTask(ServiceId service) =>
+        state.TasksOf(service).Values.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task));
 }

@@ -15,12 +15,12 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
     /// <summary>Bounds the trust in a key that the provider has withdrawn.</summary>
     public static readonly TimeSpan RefreshAge = TimeSpan.FromMinutes(10);
 
-    /// <summary>Applies while the provider is unreachable.</summary>
+    /// <summary>How long cached keys stay valid while the provider is unreachable.</summary>
     public static readonly TimeSpan MaxAge = TimeSpan.FromHours(24);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMinutes(1);
 
-    /// <summary>By identity, so a changed or removed provider takes its keys with it.</summary>
+    /// <summary>Keyed by object identity, so changing or removing a provider drops its keys.</summary>
     private static readonly ConditionalWeakTable<IdentityProvider, IssuerCache> Caches = [];
 
     private readonly Lock _gate = new();
@@ -35,7 +35,7 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
     public static IssuerCache Of(IdentityProvider provider, TimeProvider time) =>
         Caches.GetValue(provider, key => new IssuerCache(new IssuerClient(key, time).DiscoverAsync, time));
 
-    /// <summary>While the cached keys will do, only the request that starts a refresh waits for it.</summary>
+    /// <summary>While the cached keys are usable, only the request that starts a refresh waits for it.</summary>
     /// <param name="needsNewKeys">no cached key verifies a token</param>
     /// <exception cref="ApiException">the provider is unavailable</exception>
     public async Task<OpenIdConnectConfiguration> GetAsync(bool needsNewKeys = false)
@@ -44,9 +44,7 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
         lock (_gate)
         {
             var isUrgent = needsNewKeys || !IsUsable;
-            var isDue = _attempt is null || (_attempt.IsCompleted
-                && time.GetElapsedTime(_attemptedAt) >= (isUrgent ? MinInterval : RetryInterval)
-                && (isUrgent || time.GetElapsedTime(_fetchedAt) >= RefreshAge));
+            var isDue = IsRefreshDue(isUrgent);
             if (isDue)
                 _attempt = RefreshAsync();
             wait = isDue || isUrgent ? _attempt : null;
@@ -57,6 +55,15 @@ internal sealed class IssuerCache(Func<Task<OpenIdConnectConfiguration>> fetch, 
             return IsUsable && !(needsNewKeys && _problem is not null)
                 ? _metadata!
                 : throw ApiException.Unavailable(_problem ?? "the identity provider's keys are outdated: try again");
+    }
+
+    private bool IsRefreshDue(bool isUrgent)
+    {
+        if (_attempt is null)
+            return true;
+        if (!_attempt.IsCompleted || time.GetElapsedTime(_attemptedAt) < (isUrgent ? MinInterval : RetryInterval))
+            return false;
+        return isUrgent || time.GetElapsedTime(_fetchedAt) >= RefreshAge;
     }
 
     private async Task RefreshAsync()

@@ -8,7 +8,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Api.Oidc;
 
-/// <summary>The requests to one identity provider. They are rare, so no connection is kept.</summary>
+/// <summary>Sends requests to one identity provider. They are rare, so connections are not reused.</summary>
 internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
 {
     private const int MaxResponseBytes = 1 << 20;
@@ -36,7 +36,7 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
     }, CancellationToken.None);
 
     /// <summary>Posts a form with the client's credentials.</summary>
-    /// <param name="repeatsClientId">also with Basic authentication, which Okta refuses as a second credential</param>
+    /// <param name="repeatsClientId">send the id even with Basic auth; Okta rejects it as a second credential</param>
     /// <returns>the members of the response, which may be an OAuth error</returns>
     public Task<Dictionary<string, string>> PostAsync(
         OpenIdConnectConfiguration metadata, Uri endpoint, Dictionary<string, string> fields, bool repeatsClientId,
@@ -63,13 +63,16 @@ internal sealed class IssuerClient(IdentityProvider provider, TimeProvider time)
                 .ToDictionary(member => member.Name, member => member.Value.ToString(), StringComparer.Ordinal);
         }, aborted);
 
-    /// <param name="name">of the member of the discovery document</param>
-    public Uri Endpoint(string? text, string name) => string.IsNullOrEmpty(text)
-        ? throw Failed($"it offers no {name}")
-        : Uri.TryCreate(text, UriKind.Absolute, out var url) && IsSecure(url)
-            && (url.Scheme == Uri.UriSchemeHttps || new Uri(provider.Issuer).IsLoopback)
-            ? url
-            : throw Failed($"its {name} is not an https URL");
+    /// <param name="name">the field's name in the discovery document</param>
+    public Uri Endpoint(string? text, string name)
+    {
+        if (string.IsNullOrEmpty(text))
+            throw Failed($"it offers no {name}");
+        if (Uri.TryCreate(text, UriKind.Absolute, out var url) && IsSecure(url)
+            && (url.Scheme == Uri.UriSchemeHttps || new Uri(provider.Issuer).IsLoopback))
+            return url;
+        throw Failed($"its {name} is not an https URL");
+    }
 
     public ApiException Failed(string reason) => new(
         StatusCodes.Status502BadGateway, $"identity provider {provider.Name} ({provider.Issuer}): {reason}");

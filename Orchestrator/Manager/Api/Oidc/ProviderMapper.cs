@@ -14,7 +14,7 @@ internal static class ProviderMapper
     private const int MaxTextLength = 1024;
     private const int MaxCaLength = 64 * 1024;
 
-    /// <summary>Claims that not every customer of a shared issuer can obtain, unlike a branch or a workflow.</summary>
+    /// <summary>Claims that identify an owner. Any customer of a shared issuer can choose a branch name.</summary>
     private static readonly string[] OwnerClaims =
     [
         "sub", "email", "repository", "repository_id", "repository_owner", "repository_owner_id", "enterprise",
@@ -22,7 +22,7 @@ internal static class ProviderMapper
         "tid",
     ];
 
-    /// <summary>Without the settings that <see cref="Apply"/> adds.</summary>
+    /// <summary>Sets the immutable fields; <see cref="Apply"/> adds the other settings.</summary>
     public static IdentityProvider Create(IdentityProviderDto request, DateTimeOffset now)
     {
         var name = request.Name ?? "";
@@ -44,8 +44,8 @@ internal static class ProviderMapper
         };
     }
 
-    /// <param name="space">the namespace of roles that name none</param>
-    public static IdentityProvider Apply(IdentityProvider provider, IdentityProviderDto request, string space)
+    /// <param name="ns">the default namespace for roles</param>
+    public static IdentityProvider Apply(IdentityProvider provider, IdentityProviderDto request, string ns)
     {
         var old = Write(provider);
         if (Differs(request.Name, old.Name) || Differs(request.Issuer, old.Issuer)
@@ -65,9 +65,9 @@ internal static class ProviderMapper
             GroupsClaim = Text("GroupsClaim", request.GroupsClaim ?? provider.GroupsClaim),
             Groups = Items("Groups", request.Groups, MaxMappings, group => new GroupMapping
             {
-                Group = Text("Groups", group.Group), Bindings = Roles("Groups", group.Roles, space),
+                Group = Text("Groups", group.Group), Bindings = Roles("Groups", group.Roles, ns),
             }) ?? provider.Groups,
-            Rules = Items("Rules", request.Rules, MaxMappings, rule => Rule(rule, space)) ?? provider.Rules,
+            Rules = Items("Rules", request.Rules, MaxMappings, rule => Rule(rule, ns)) ?? provider.Rules,
         };
         if (!provider.SignIn && !provider.Groups.IsEmpty && provider.GroupsClaim != "groups"
             && !OwnerClaims.Contains(provider.GroupsClaim))
@@ -96,13 +96,14 @@ internal static class ProviderMapper
         Rules = [.. provider.Rules.Select(Write)],
     };
 
-    private static GroupMappingDto Write(GroupMapping one) => new() { Group = one.Group, Roles = Texts(one.Bindings) };
+    private static GroupMappingDto Write(GroupMapping mapping) =>
+        new() { Group = mapping.Group, Roles = Texts(mapping.Bindings) };
 
     private static ClaimRuleDto Write(ClaimRule rule) => new() { Claims = rule.Claims, Roles = Texts(rule.Bindings) };
 
-    private static string[] Texts(ImmutableArray<RoleBinding> bindings) => [.. bindings.Select(one => one.ToString())];
+    private static string[] Texts(ImmutableArray<RoleBinding> roles) => [.. roles.Select(role => role.ToString())];
 
-    private static ClaimRule Rule(ClaimRuleDto rule, string space)
+    private static ClaimRule Rule(ClaimRuleDto rule, string ns)
     {
         if (rule.Claims.Count > MaxItems)
             throw ApiException.Bad($"Rules: a rule has at most {MaxItems} claims");
@@ -120,7 +121,7 @@ internal static class ProviderMapper
                 + string.Join(", ", OwnerClaims));
         return new ClaimRule
         {
-            Claims = StringMap.Empty.AddRange(rule.Claims), Bindings = Roles("Rules", rule.Roles, space),
+            Claims = StringMap.Empty.AddRange(rule.Claims), Bindings = Roles("Rules", rule.Roles, ns),
         };
     }
 
@@ -128,15 +129,18 @@ internal static class ProviderMapper
     private static bool NamesOwner(string value) => !value.EndsWith('*')
         || value.Split('/').SkipLast(1).Any(segment => segment is [.., not ':']);
 
-    private static ImmutableArray<RoleBinding> Roles(string field, IReadOnlyList<string> roles, string space) =>
-        roles.Count > 0 ? RoleBindings.Parse(roles, space) : throw ApiException.Bad($"{field}: a role is missing");
+    private static ImmutableArray<RoleBinding> Roles(string field, IReadOnlyList<string> roles, string ns) =>
+        roles.Count > 0 ? RoleBindings.Parse(roles, ns) : throw ApiException.Bad($"{field}: a role is missing");
 
     private static ImmutableArray<TResult>? Items<T, TResult>(
-        string field, IReadOnlyList<T>? items, int limit, Func<T, TResult> read) =>
-        items is null ? null
-        : items.Count > limit || items.Any(item => item is null)
-            ? throw ApiException.Bad($"{field}: at most {limit} entries are allowed, and none may be null")
-            : [.. items.Select(read)];
+        string field, IReadOnlyList<T>? items, int limit, Func<T, TResult> read)
+    {
+        if (items is null)
+            return null;
+        if (items.Count > limit || items.Any(item => item is null))
+            throw ApiException.Bad($"{field}: at most {limit} entries are allowed, and none may be null");
+        return [.. items.Select(read)];
+    }
 
     private static string Text(string field, string? text) =>
         text is { Length: > 0 and <= MaxTextLength } && !text.Any(char.IsControl) && text == text.Trim()

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Access;
 
 namespace Orchestrator.Manager.Api.Oidc;
 
-/// <summary>The claims of a validated token, and the principal that a provider's mappings make of them.</summary>
+/// <summary>The claims of a validated token, and the principal that a provider's mappings derive from them.</summary>
 internal sealed class TokenClaims
 {
     private const string Email = "email";
@@ -30,7 +30,7 @@ internal sealed class TokenClaims
         {
             null => [],
             { ValueKind: JsonValueKind.Array } list => list.EnumerateArray().Select(TextOf).OfType<string>(),
-            { } one => TextOf(one) is { } text ? [text] : [],
+            { } single => TextOf(single) is { } text ? [text] : [],
         };
 
     /// <returns>null if the token names no user or gets no role</returns>
@@ -73,10 +73,17 @@ internal sealed class TokenClaims
         or UnicodeCategory.Format or UnicodeCategory.Surrogate or UnicodeCategory.LineSeparator
         or UnicodeCategory.ParagraphSeparator);
 
-    private static JsonElement? Find(JsonElement parent, string path) => parent.ValueKind != JsonValueKind.Object ? null
-        : parent.TryGetProperty(path, out var value) ? value
-        : path.Split('.', 2) is [var first, var rest] && parent.TryGetProperty(first, out value) ? Find(value, rest)
-        : null;
+    /// <summary>A literal name takes precedence over a dotted path.</summary>
+    private static JsonElement? Find(JsonElement parent, string path)
+    {
+        if (parent.ValueKind != JsonValueKind.Object)
+            return null;
+        if (parent.TryGetProperty(path, out var value))
+            return value;
+        if (path.Split('.', 2) is [var first, var rest] && parent.TryGetProperty(first, out value))
+            return Find(value, rest);
+        return null;
+    }
 
     private static string? TextOf(JsonElement value) => value.ValueKind switch
     {

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Plugins;
 
-/// <summary>Checks the enabled plugins: on a manager those of all nodes, elsewhere the node's own.</summary>
+/// <summary>Checks the enabled plugins: on all nodes if this is a manager, otherwise on this node.</summary>
 internal static class PluginDiagnosis
 {
     private const string Check = "plugins";
@@ -18,7 +18,7 @@ internal static class PluginDiagnosis
             ?? new Finding(Severity.Ok, Check, $"plugin {report.Name} is running on this node"));
         if (manager?.State is not { } state)
             return findings;
-        findings = findings.Concat(OfLackingProviders(state));
+        findings = findings.Concat(OfMissingProviders(state));
         if (state.PluginsOn(NodeRole.Manager) is not { IsEmpty: false } plugins)
             return findings;
         var nodes = state.Nodes.Values.Where(
@@ -45,8 +45,8 @@ internal static class PluginDiagnosis
             : findings;
     }
 
-    /// <summary>Running tasks keep their values, so nothing else shows this before a task is replaced.</summary>
-    private static IEnumerable<Finding> OfLackingProviders(StateSnapshot state) =>
+    /// <summary>Running tasks keep their secrets, so a missing provider stays hidden until a task restarts.</summary>
+    private static IEnumerable<Finding> OfMissingProviders(StateSnapshot state) =>
         from service in state.Services.Values
         from secret in DriverSecrets.Of(state, service.Spec.Template)
         where DriverSecrets.ProviderOf(state, secret.Driver!) is null
@@ -68,7 +68,8 @@ internal static class PluginDiagnosis
                 $"install one version on all nodes; swarmnet plugin inspect --pretty {plugin.Name} lists them");
         if (manifests is not [var first, ..])
             yield break;
-        if ((first.Points & ~plugin.Points & ~ExtensionPoints.Discovery) is var added and not ExtensionPoints.None)
+        var added = first.Points & ~plugin.Points & ~ExtensionPoints.Discovery;
+        if (added != ExtensionPoints.None)
             yield return new Finding(Severity.Warn, Check,
                 $"plugin {plugin.Name} has gained the extension point {string.Join(", ", PluginWords.Of(added))}",
                 "only the extension points from the time of enabling are used",
@@ -79,27 +80,31 @@ internal static class PluginDiagnosis
                 $"remove it with swarmnet plugin set {plugin.Name} --unset KEY");
     }
 
-    private static string EffectOf(PluginRecord plugin, NodeRole role) =>
-        role != NodeRole.Manager || !plugin.Serves(ExtensionPoints.Admission) ? "it cannot do its work on that node"
-        : plugin.FailsOpen ? "that manager accepts specs without the plugin's review"
-        : "that manager refuses every change that the plugin reviews";
+    private static string EffectOf(PluginRecord plugin, NodeRole role)
+    {
+        if (role != NodeRole.Manager || !plugin.Serves(ExtensionPoints.Admission))
+            return "it cannot do its work on that node";
+        return plugin.FailsOpen
+            ? "that manager accepts specs without the plugin's review"
+            : "that manager refuses every change that the plugin reviews";
+    }
 
     private static Finding? Problem(PluginReport report, string node, string effect)
     {
-        var what = $"plugin {report.Name} on {node}";
+        var name = $"plugin {report.Name} on {node}";
         var readLog = $"read the plugin's output on that node: journalctl -u swarmnet -g 'plugin {report.Name}'";
         return report switch
         {
             { Phase: PluginPhase.Running, Error: "" } => null,
             { Phase: PluginPhase.Running } =>
-                new(Severity.Warn, Check, $"{what}: {report.Error}", "calls to the plugin may fail", readLog),
+                new(Severity.Warn, Check, $"{name}: {report.Error}", "calls to the plugin may fail", readLog),
             { Phase: PluginPhase.Starting, Error: "" } =>
-                new(Severity.Warn, Check, $"{what} is starting", "calls wait for it until their timeout", readLog),
+                new(Severity.Warn, Check, $"{name} is starting", "calls wait for it until their timeout", readLog),
             { Phase: PluginPhase.Starting or PluginPhase.Failed } =>
-                new(Severity.Error, Check, $"{what} is failing: {report.Error}", effect, readLog),
-            { Phase: PluginPhase.Unknown } => new(Severity.Warn, Check, $"{what} cannot be checked: {report.Error}",
+                new(Severity.Error, Check, $"{name} is failing: {report.Error}", effect, readLog),
+            { Phase: PluginPhase.Unknown } => new(Severity.Warn, Check, $"{name} cannot be checked: {report.Error}",
                 "the plugin may not be running there", "run swarmnet doctor on that node"),
-            _ => new(Severity.Error, Check, $"{what} cannot run: {report.Error}", effect,
+            _ => new(Severity.Error, Check, $"{name} cannot run: {report.Error}", effect,
                 (report.Phase == PluginPhase.Unsupported ? "upgrade swarmnet" : "install or repair the plugin")
                 + $" on that node, or run swarmnet plugin disable {report.Name}"),
         };

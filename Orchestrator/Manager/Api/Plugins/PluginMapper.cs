@@ -45,12 +45,16 @@ internal static class PluginMapper
         };
     }
 
-    /// <summary>A node that still follows an older record counts as starting, whatever its old process does.</summary>
-    public static PluginReport StatusOf(PluginRecord record, NodePlugins node) =>
-        node.Of(record.Name) is var report && record.RunsOn(node.Node.Spec.Role) && report.Manifest is not null
-        && report.RecordVersion < record.Meta.Version
+    /// <summary>A node that has not applied the latest record counts as starting, whatever it reports.</summary>
+    public static PluginReport StatusOf(PluginRecord record, NodePlugins node)
+    {
+        var report = node.Of(record.Name);
+        var isBehind = record.RunsOn(node.Node.Spec.Role) && report.Manifest is not null
+            && report.RecordVersion < record.Meta.Version;
+        return isBehind
             ? new PluginReport { Name = record.Name, Manifest = report.Manifest, Phase = PluginPhase.Starting }
             : report;
+    }
 
     private static PluginSettingDto Write(PluginSetting setting, PluginRecord record, PluginManifest[] manifests)
     {

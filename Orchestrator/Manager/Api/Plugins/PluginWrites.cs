@@ -38,7 +38,7 @@ internal static class PluginWrites
             Settings = settings,
             SecretSettings = [.. settings.Keys.Where(name => PluginSettings.IsSecret(local.Manifest, old, name))],
             Timeout = request.Timeout is { } nanoseconds ? TimeoutOf(nanoseconds) : old.Timeout,
-            FailsOpen = request.OnFailure is { } word ? FailsOpen(word, local.Manifest?.Points, old) : old.FailsOpen,
+            FailsOpen = request.OnFailure is { } text ? FailsOpen(text, local.Manifest?.Points, old) : old.FailsOpen,
         };
         // Only a new conflict is refused: the failure policy of a broken plugin must stay changeable.
         if (next.Enabled && local.Manifest is { } manifest && PluginSettings.Conflict(manifest, next) is { } conflict
@@ -47,16 +47,19 @@ internal static class PluginWrites
         return next;
     }
 
-    /// <summary>Such a request is the way around a broken admission plugin, so no node's state prevents it.</summary>
+    /// <summary>Such a request bypasses a broken admission plugin, so no node's state may block it.</summary>
     public static bool SetsOnlyPolicy(PluginUpdateDto request) => request is
         { OnFailure: not null, Timeout: null, Settings: null or { Count: 0 }, Unset: null or { Count: 0 } };
 
     /// <summary>The extension points that enabling would use.</summary>
-    private static ExtensionPoints PointsOf(PluginReport local) =>
-        (ManifestOf(local).Points & ~ExtensionPoints.Discovery) is var points and not ExtensionPoints.None
-            ? points
-            : throw ApiException.Bad($"plugin {local.Name} is a discovery plugin: name it in the daemon's discovery "
+    private static ExtensionPoints PointsOf(PluginReport local)
+    {
+        var points = ManifestOf(local).Points & ~ExtensionPoints.Discovery;
+        if (points == ExtensionPoints.None)
+            throw ApiException.Bad($"plugin {local.Name} is a discovery plugin: name it in the daemon's discovery "
                 + "setting instead of enabling it");
+        return points;
+    }
 
     /// <returns>warnings about the nodes on which the plugin will not run, or may not</returns>
     /// <exception cref="ApiException">a node that needs the plugin cannot run it, and that is not forced</exception>
@@ -66,9 +69,12 @@ internal static class PluginWrites
             from node in survey
             where next.RunsOn(node.Node.Spec.Role)
             let report = node.Of(next.Name)
-            let problem = report.FileError.Length > 0 ? report.FileError
-                : report.Manifest is { } manifest ? PluginSettings.Conflict(manifest, next)
-                : report.Error
+            let problem = report switch
+            {
+                { FileError.Length: > 0 } => report.FileError,
+                { Manifest: { } manifest } => PluginSettings.Conflict(manifest, next),
+                _ => report.Error,
+            }
             where problem is not null
             select (Text: $"{node.Node.Description.Hostname}: {problem}", report.Phase))
             .ToLookup(found => found.Phase == PluginPhase.Unknown, found => found.Text);
@@ -92,9 +98,11 @@ internal static class PluginWrites
         var plugins = state.All(StoredKinds.Plugins);
         if (plugins.GetValueOrDefault(next.Name) is { } old)
             return [isDefault ? Change.Delete(old) : Change.Update(next with { Meta = old.Meta.Touched(now) })];
-        return isDefault ? []
-            : plugins.Count < PluginDirectory.MaxPlugins ? [Change.Create(next with { Meta = ObjectMeta.New(now) })]
-            : throw ApiException.Conflict($"a cluster can configure up to {PluginDirectory.MaxPlugins} plugins");
+        if (isDefault)
+            return [];
+        if (plugins.Count >= PluginDirectory.MaxPlugins)
+            throw ApiException.Conflict($"a cluster can configure up to {PluginDirectory.MaxPlugins} plugins");
+        return [Change.Create(next with { Meta = ObjectMeta.New(now) })];
     }
 
     private static string? Summary(string[] nodes) => nodes.Length == 0
@@ -107,19 +115,21 @@ internal static class PluginWrites
             ? ApiException.Missing($"plugin {local.Name} is not installed on this manager: {local.Error}")
             : ApiException.Conflict($"plugin {local.Name} cannot be used on this manager: {local.Error}"));
 
-    private static TimeSpan TimeoutOf(long nanoseconds) =>
-        TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick) is var time && time >= MinTimeout
-        && time <= MaxTimeout
-            ? time
-            : throw ApiException.Bad(
+    private static TimeSpan TimeoutOf(long nanoseconds)
+    {
+        var timeout = TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
+        if (timeout < MinTimeout || timeout > MaxTimeout)
+            throw ApiException.Bad(
                 $"the timeout must be from {MinTimeout.TotalMilliseconds:0}ms to {MaxTimeout.TotalSeconds:0}s");
+        return timeout;
+    }
 
-    private static bool FailsOpen(string word, ExtensionPoints? declared, PluginRecord old) => word switch
+    private static bool FailsOpen(string text, ExtensionPoints? declared, PluginRecord old) => text switch
     {
         PluginMapper.Refuse => false,
         PluginMapper.Allow when (old.Points | (declared ?? old.Points)).HasFlag(ExtensionPoints.Admission) => true,
         PluginMapper.Allow => throw ApiException.Bad("the failure policy applies only to admission plugins, and "
             + $"{old.Name} is not one"),
-        _ => throw ApiException.Bad($"OnFailure: unknown value '{word}': use refuse or allow"),
+        _ => throw ApiException.Bad($"OnFailure: unknown value '{text}': use refuse or allow"),
     };
 }

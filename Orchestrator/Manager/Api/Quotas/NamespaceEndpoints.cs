@@ -28,7 +28,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         new QueueEndpoints(context).Map(routes);
     }
 
-    /// <summary>Only those in which the caller has a role. The request's own namespace need not exist.</summary>
+    /// <summary>Lists the namespaces in which the caller has a role. The request's own need not exist.</summary>
     private Task ListAsync(HttpContext http)
     {
         var state = (context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)).Store.Current;
@@ -50,13 +50,14 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a namespace's name has {Namespaces.Rule}");
         var row = Changed(manager, New(manager, request.Name), request);
-        await manager.UntilAcceptedAsync(
-            state => row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name)
-                ? throw ApiException.Conflict($"namespace {row.Name} already exists")
-                : state.All(StoredKinds.Namespaces).Count >= MaxNamespaces
-                    ? throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached")
-                    : Checked(state, Change.Create(row), request),
-            http.RequestAborted);
+        await manager.UntilAcceptedAsync(state =>
+        {
+            if (row.Name == Namespaces.Default || state.All(StoredKinds.Namespaces).ContainsKey(row.Name))
+                throw ApiException.Conflict($"namespace {row.Name} already exists");
+            if (state.All(StoredKinds.Namespaces).Count >= MaxNamespaces)
+                throw ApiException.Conflict($"the limit of {MaxNamespaces} namespaces is reached");
+            return Checked(state, Change.Create(row), request);
+        }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status201Created);
     }
 
@@ -91,7 +92,10 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>These hold no claim, but a new namespace of the same name would inherit them.</summary>
+    /// <summary>
+    /// Revisions and engine volumes hold no claim (a key in the store that blocks the removal), but a new namespace
+    /// of the same name would inherit them.
+    /// </summary>
     private static void RequireNoLeftovers(StateSnapshot view, string name)
     {
         if (view.Revisions.Values.FirstOrDefault() is { } revision)
@@ -134,7 +138,7 @@ internal sealed class NamespaceEndpoints(ApiContext context)
         };
     }
 
-    /// <summary>Guarantees are checked against the other rows, so the change holds only while those do.</summary>
+    /// <summary>Guarantees are checked against the other namespaces, so those must stay unchanged.</summary>
     private static Change[] Checked(StateSnapshot state, Change change, NamespaceDto request)
     {
         if (request.Queue?.Guarantees is not { Count: > 0 })

@@ -6,26 +6,25 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Quotas;
 
-/// <summary>Binds a transaction to its namespace's row, and checks it against the quota. Pure.</summary>
+/// <summary>Checks a transaction against its namespace's quota, and makes it depend on that record. Pure.</summary>
 internal static class QuotaAdmission
 {
     private const decimal Nano = 1_000_000_000;
     private const decimal Mebibyte = 1024 * 1024;
 
-    public static bool Applies(StateSnapshot state, string space) =>
-        state.All(StoredKinds.Namespaces).GetValueOrDefault(space) is { Quota.IsUnlimited: false };
+    public static bool Applies(StateSnapshot state, string ns) =>
+        state.All(StoredKinds.Namespaces).GetValueOrDefault(ns) is { Quota.IsUnlimited: false };
 
-    /// <summary>A change that uses no more than before is admitted even while the namespace is over its quota.
-    /// </summary>
+    /// <summary>A change that does not increase usage is admitted even while the namespace is over quota.</summary>
     /// <exception cref="ApiException">the changes would exceed the quota, or the namespace is gone</exception>
-    public static ImmutableArray<Change> Admit(StateSnapshot state, string space, ImmutableArray<Change> changes)
+    public static ImmutableArray<Change> Admit(StateSnapshot state, string ns, ImmutableArray<Change> changes)
     {
         if (!changes.Any(change => change.Value is INamespaced))
             return changes;
-        if (!state.All(StoredKinds.Namespaces).TryGetValue(space, out var row))
-            return space == Namespaces.Default
+        if (!state.All(StoredKinds.Namespaces).TryGetValue(ns, out var row))
+            return ns == Namespaces.Default
                 ? changes
-                : throw ApiException.Conflict($"namespace {space} was removed");
+                : throw ApiException.Conflict($"namespace {ns} was removed");
         if (row.Quota.IsUnlimited)
             return changes.Insert(0, Change.Require(row));
         QuotaUsage added = default;
@@ -33,47 +32,49 @@ internal static class QuotaAdmission
         {
             var old = state.Service(next.Id);
             var growth = QuotaUsage.Of(state, next) - (old is null ? default : QuotaUsage.Of(state, old));
+            var baseline = growth.Tasks > 0 ? null : old?.Spec;
             if (row.Quota.NanoCpus is not null)
-                RequireLimit(QuotaUsage.CpuLimit, "CPU", "--limit-cpu", "cpus");
+                RequireLimit(ns, next.Spec, baseline, QuotaUsage.CpuLimit, "CPU", "--limit-cpu", "cpus");
             if (row.Quota.MemoryBytes is not null)
-                RequireLimit(QuotaUsage.MemoryLimit, "memory", "--limit-memory", "memory");
+                RequireLimit(ns, next.Spec, baseline, QuotaUsage.MemoryLimit, "memory", "--limit-memory", "memory");
             if (Overlaps(next.Spec) && (old is null || !Overlaps(old.Spec) || growth.Tasks > 0))
                 throw ApiException.Forbidden(
-                    $"namespace {space} has a quota, so the runs of {next.Spec.Name} must not overlap: set "
+                    $"namespace {ns} has a quota, so the runs of {next.Spec.Name} must not overlap: set "
                     + $"--concurrency, or the label {ServiceOptions.ScheduleOverlap.Label}, to forbid or replace",
                     ErrorCodes.QuotaExceeded);
             added += growth;
-
-            void RequireLimit(Func<ServiceSpec, long> limit, string resource, string flag, string key)
-            {
-                var isNew = old is null || growth.Tasks > 0;
-                foreach (var member in next.Spec.Template.PodContainers())
-                    if (limit(next.Spec.ViewOf(member)) == 0 && (isNew
-                        || old!.Spec.Template.PodContainer(member.Name) is not { } before
-                        || limit(old.Spec.ViewOf(before)) > 0))
-                        throw ApiException.Forbidden(
-                            $"namespace {space} has a {resource} quota, so container {member.Name} of service "
-                            + $"{next.Spec.Name} needs a {resource} limit",
-                            ErrorCodes.QuotaExceeded);
-                if (limit(next.Spec) == 0 && (isNew || limit(old!.Spec) > 0))
-                    throw ApiException.Forbidden(
-                        $"namespace {space} has a {resource} quota, so service {next.Spec.Name} needs a {resource} "
-                        + $"limit: set {flag}, or deploy.resources.limits.{key} in a Compose file",
-                        ErrorCodes.QuotaExceeded);
-            }
         }
-        RequireWithin(row, QuotaUsage.Of(state, space), added);
-        // Last, because an earlier change may require the row's present version.
+        RequireWithin(row, QuotaUsage.Of(state, ns), added);
+        // Last, because an earlier change may require the row's current version.
         return changes.Add(Change.Update(row));
+    }
+
+    /// <param name="baseline">its containers without a limit are exempt; null if the service is new or grows</param>
+    private static void RequireLimit(
+        string ns, ServiceSpec spec, ServiceSpec? baseline, Func<ServiceSpec, long> limit, string resource,
+        string flag, string key)
+    {
+        foreach (var member in spec.Template.PodContainers())
+            if (limit(spec.ViewOf(member)) == 0 && (baseline is null
+                || baseline.Template.PodContainer(member.Name) is not { } before || limit(baseline.ViewOf(before)) > 0))
+                throw ApiException.Forbidden(
+                    $"namespace {ns} has a {resource} quota, so container {member.Name} of service "
+                    + $"{spec.Name} needs a {resource} limit",
+                    ErrorCodes.QuotaExceeded);
+        if (limit(spec) == 0 && (baseline is null || limit(baseline) > 0))
+            throw ApiException.Forbidden(
+                $"namespace {ns} has a {resource} quota, so service {spec.Name} needs a {resource} "
+                + $"limit: set {flag}, or deploy.resources.limits.{key} in a Compose file",
+                ErrorCodes.QuotaExceeded);
     }
 
     /// <summary>Only one run is charged, because the leader starts runs without the API.</summary>
     private static bool Overlaps(ServiceSpec spec) =>
         ServiceOptions.Schedule.Of(spec).Length > 0 && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
 
-    private static void RequireWithin(ClusterNamespace space, QuotaUsage used, QuotaUsage added)
+    private static void RequireWithin(ClusterNamespace ns, QuotaUsage used, QuotaUsage added)
     {
-        var quota = space.Quota;
+        var quota = ns.Quota;
         string[] exceeded =
         [
             .. Excess("CPUs", quota.NanoCpus, used.NanoCpus, added.NanoCpus, Nano),
@@ -83,7 +84,7 @@ internal static class QuotaAdmission
         ];
         if (exceeded.Length > 0)
             throw ApiException.Forbidden(
-                $"the quota of namespace {space.Name} would be exceeded: {string.Join("; ", exceeded)}",
+                $"the quota of namespace {ns.Name} would be exceeded: {string.Join("; ", exceeded)}",
                 ErrorCodes.QuotaExceeded);
     }
 

@@ -49,9 +49,9 @@ internal static class FileVersionWrites
             $"{kind.Name} {name} has no stored version {requested}: see swarmnet {kind.Name} history {name}");
     }
 
-    /// <param name="wantedOf">builds the desired version from all versions, newest first</param>
+    /// <param name="build">builds the desired version from all versions, newest first</param>
     private static async Task<(FileId Id, bool IsNew)> PutAsync(
-        ManagerContext manager, FileKind kind, string name, Func<TaskFile[], TaskFile> wantedOf, string[] deferred,
+        ManagerContext manager, FileKind kind, string name, Func<TaskFile[], TaskFile> build, string[] deferred,
         CancellationToken ct)
     {
         var id = FileId.From(manager.Ids.Next());
@@ -59,32 +59,40 @@ internal static class FileVersionWrites
         await manager.UntilAcceptedAsync(state =>
         {
             TaskFile[] versions = [.. FileVersions.Of(state, kind.Find(state, name))];
-            var (present, now) = (versions[0], manager.Time.GetUtcNow());
-            var wanted = wantedOf(versions);
-            TaskFileValidator.Check(kind, wanted);
-            TaskFileWrites.RequireFields(manager, wanted);
-            if (HasContentOf(present, wanted))
+            var (current, now) = (versions[0], manager.Time.GetUtcNow());
+            var desired = build(versions);
+            TaskFileValidator.Check(kind, desired);
+            TaskFileWrites.RequireFields(manager, desired);
+            if (HasContentOf(current, desired))
             {
-                newest = present.Id;
-                return TaskFileWrites.Relabelled(present, wanted.Labels, now);
+                newest = current.Id;
+                return TaskFileWrites.Relabelled(current, desired.Labels, now);
             }
-            if (wanted.Driver is not null)
-                TaskFileWrites.RequireNoBackup(new InUse(state), present);
-            if (wanted is Secret secret && DomainSecrets.UsersOf(state, secret).Any()
-                && (DomainSecrets.RotationProblem(state, secret) ?? OwnCertificates.RotationProblem(
-                    state, secret with { Id = id }, now)) is { } problem)
+            if (desired.Driver is not null)
+                TaskFileWrites.RequireNoBackup(new InUse(state), current);
+            if (desired is Secret secret && GatewayProblem(state, secret, id, now) is { } problem)
                 throw ApiException.Bad(problem);
-            var settings = DnsDomainWrites.Rotate(state, present, wanted with { Id = id }, manager.Caller, now);
+            var settings = DnsDomainWrites.Rotate(state, current, desired with { Id = id }, manager.Caller, now);
             newest = id;
-            return FileVersions.Succession(state, present, wanted with { Id = id }, now).Where(change =>
-                !deferred.Contains(((change.Value as Service)?.Spec ?? (change.Value as ServiceRevision)?.Spec)?.Name))
-                .Concat(settings);
+            return FileVersions.Succession(state, current, desired with { Id = id }, now)
+                .Where(change => !deferred.Contains(ServiceNameOf(change))).Concat(settings);
         }, ct);
         return (newest, newest == id);
     }
 
+    private static string? GatewayProblem(StateSnapshot state, Secret secret, FileId id, DateTimeOffset now)
+    {
+        if (!DomainSecrets.UsersOf(state, secret).Any())
+            return null;
+        return DomainSecrets.RotationProblem(state, secret)
+            ?? OwnCertificates.RotationProblem(state, secret with { Id = id }, now);
+    }
+
+    private static string? ServiceNameOf(Change change) =>
+        ((change.Value as Service)?.Spec ?? (change.Value as ServiceRevision)?.Spec)?.Name;
+
     /// <summary>Compares in constant time. A plugin's value is unknown, so it always differs.</summary>
-    private static bool HasContentOf(TaskFile present, TaskFile wanted) => present.IsTemplate == wanted.IsTemplate
-        && present.Driver is null && wanted.Driver is null
-        && CryptographicOperations.FixedTimeEquals(present.Data.Span, wanted.Data.Span);
+    private static bool HasContentOf(TaskFile current, TaskFile desired) => current.IsTemplate == desired.IsTemplate
+        && current.Driver is null && desired.Driver is null
+        && CryptographicOperations.FixedTimeEquals(current.Data.Span, desired.Data.Span);
 }

@@ -22,13 +22,15 @@ internal static class PortHandover
         var portName = SlotTargets.PortNameOf(next.Services[0]) ?? next.Name;
         foreach (var port in next.Ports)
         {
-            var moved = kept.RemoveAll(one => one.Protocol != port.Protocol || !Publishes(next, one.Published, port));
+            // Explicitly numbered ports move first. Number 0 requests a port that the managers assign.
+            var moved = kept.RemoveAll(
+                config => config.Protocol != port.Protocol || !Publishes(next, config.Published, port));
             if (Publishes(next, 0, port)
-                && ChosenPort(state, stored, old with { IngressPorts = kept }, port) is { } own)
-                moved = moved.Add(own);
+                && ChosenPort(state, stored, old with { IngressPorts = kept }, port) is { } assigned)
+                moved = moved.Add(assigned);
             kept = kept.RemoveRange(moved);
             gained = gained.AddRange(
-                moved.Select(one => one with { Name = portName, Target = (uint)port.TargetPort }));
+                moved.Select(config => config with { Name = portName, Target = (uint)port.TargetPort }));
         }
         if (gained.IsEmpty)
             return [];
@@ -59,14 +61,16 @@ internal static class PortHandover
         var target = name.Spec.Ports.FirstOrDefault(old => old.Protocol == port.Protocol && old.Port == port.Port)
             ?.TargetPort;
         var chosen = workload.IngressPorts.Except(workload.Spec.Endpoint?.Ports ?? [])
-            .Where(one => one.Protocol == port.Protocol && one.Target == target).ToList();
-        if (chosen.Find(one => one.Name == name.Spec.Name) is { } brought)
-            return brought;
+            .Where(config => config.Protocol == port.Protocol && config.Target == target).ToList();
+        if (chosen.Find(config => config.Name == name.Spec.Name) is { } named)
+            return named;
         var isShared = state.All(StoredKinds.ServiceNames).Values.Any(other =>
-            other.Id != name.Id && other.Spec.Services.SequenceEqual(name.Spec.Services)
-            && !chosen.Exists(one => one.Name == other.Spec.Name) && other.Spec.Ports.Any(
-                one => one.Protocol == port.Protocol && one.TargetPort == target && Publishes(other.Spec, 0, one)));
+            other.Id != name.Id && other.Spec.Services.SequenceEqual(name.Spec.Services) && NeedsPort(other.Spec));
         var portName = SlotTargets.PortNameOf(name.Spec.Services[0]) ?? "";
-        return isShared ? null : chosen.Find(one => one.Name == portName);
+        return isShared ? null : chosen.Find(config => config.Name == portName);
+
+        // The Service requests an assigned port for the same target, and has none under its own name.
+        bool NeedsPort(ServiceNameSpec spec) => !chosen.Exists(config => config.Name == spec.Name) && spec.Ports.Any(
+            mapped => mapped.Protocol == port.Protocol && mapped.TargetPort == target && Publishes(spec, 0, mapped));
     }
 }

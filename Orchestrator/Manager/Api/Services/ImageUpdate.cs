@@ -22,8 +22,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         {
             var service = manager.State.Service(hook.ServiceId) ?? throw Gone(hook);
             var before = service.Spec.Template.Container.Image;
-            var wanted = Wanted(service.Spec, tag, named);
-            var found = await ResolveAsync(service, wanted, mayStayOpen: tag.Length + named.Length > 0, ct);
+            var desired = Requested(service.Spec, tag, named);
+            var found = await ResolveAsync(service, desired, isExplicit: tag.Length + named.Length > 0, ct);
             var changed = found.Image != before;
             // After a concurrent image change, resolve again: this digest may be older than the stored one.
             var warnings = !changed ? [] : await ServiceWrites.ChangeAsync(
@@ -41,52 +41,52 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     private static ApiException Gone(ServiceHook hook) =>
         ApiException.Missing($"the service of deploy webhook {hook.Id} no longer exists");
 
-    private ImageName Wanted(ServiceSpec spec, string tag, string named)
+    private ImageName Requested(ServiceSpec spec, string tag, string named)
     {
         var text = spec.Template.Container.Image;
         if (!manager.State.Nodes.Values.Any(node => node.Description.RunsImages)
-            || !ImageName.TryParse(text, out var present))
+            || !ImageName.TryParse(text, out var current))
             throw ApiException.Conflict($"service {spec.Name} runs '{text}', which is not a registry image");
         if (named.Length > 0)
-            return Named(spec.Namespace, present, tag, named);
+            return Named(spec.Namespace, current, tag, named);
         if (tag.Length > 0)
-            return ImageName.TryParse($"{present.Name}:{tag}", out var tagged) && tagged.Digest.Length == 0
+            return ImageName.TryParse($"{current.Name}:{tag}", out var tagged) && tagged.Digest.Length == 0
                 ? tagged
                 : throw ApiException.Bad($"tag: '{tag}' is not a valid image tag");
-        return present.Tag.Length == 0 && present.Digest.Length > 0
+        return current.Tag.Length == 0 && current.Digest.Length > 0
             ? throw ApiException.Conflict($"service {spec.Name} is pinned to {text}: specify a tag with ?tag=…")
-            : present.WithoutDigest;
+            : current.WithoutDigest;
     }
 
-    private static ImageName Named(string space, ImageName present, string tag, string named)
+    private static ImageName Named(string ns, ImageName current, string tag, string named)
     {
         if (tag.Length > 0)
             throw ApiException.Bad("tag and image are mutually exclusive");
         if (!ImageName.TryParse(named, out var other))
             throw ApiException.Bad($"image: '{named}' is not a valid image name");
-        if (GeneratedTags.PrivateNameOf(space, other) is { } own && own.Path == present.Path)
+        if (GeneratedTags.PrivateNameOf(ns, other) is { } own && own.Path == current.Path)
             other = own;
-        return other.Registry == present.Registry && other.Path == present.Path ? other : throw ApiException.Bad(
-            $"image: '{named}' is not in {present.Name}, the only repository that this webhook accepts");
+        return other.Registry == current.Registry && other.Path == current.Path ? other : throw ApiException.Bad(
+            $"image: '{named}' is not in {current.Name}, the only repository that this webhook accepts");
     }
 
-    /// <param name="mayStayOpen">a tag was given, so it may stay unpinned for each node to resolve</param>
+    /// <param name="isExplicit">a tag was given, so it may stay unpinned for each node to resolve</param>
     private async Task<Resolved> ResolveAsync(
-        Service service, ImageName wanted, bool mayStayOpen, CancellationToken ct)
+        Service service, ImageName desired, bool isExplicit, CancellationToken ct)
     {
-        var pushed = GeneratedTags.Find(manager.State, wanted);
+        var pushed = GeneratedTags.Find(manager.State, desired);
         // Images preloaded on the nodes cannot be found by a registry digest.
         var isPreloaded = pushed is null && ServiceOptions.Pull.Of(service.Spec) != PullPolicy.Always;
-        if (isPreloaded && !mayStayOpen)
+        if (isPreloaded && !isExplicit)
             throw ApiException.Conflict($"the nodes do not query a registry for service {service.Spec.Name} (label "
                 + $"{ServiceOptions.Pull.Label}): specify a tag with ?tag=…");
-        if (isPreloaded || wanted.Digest.Length > 0)
-            return new Resolved(wanted.Text);
-        var header = PullCredentials.For(manager.State, service, wanted.Text);
+        if (isPreloaded || desired.Digest.Length > 0)
+            return new Resolved(desired.Text);
+        var header = PullCredentials.For(manager.State, service, desired.Text);
         try
         {
-            var image = pushed ?? await registries.FindAsync(wanted, RegistryCredentials.Read(header), ct);
-            return new Resolved(wanted.PinnedTo(image.Digest))
+            var image = pushed ?? await registries.FindAsync(desired, RegistryCredentials.Read(header), ct);
+            return new Resolved(desired.PinnedTo(image.Digest))
             {
                 Platforms =
                 [
@@ -97,11 +97,11 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
                 ],
             };
         }
-        catch (RegistryException e) when (mayStayOpen && e.Status is 401 or 403)
+        catch (RegistryException e) when (isExplicit && e.Status is 401 or 403)
         {
-            return new Resolved(wanted.Text)
+            return new Resolved(desired.Text)
             {
-                Warning = $"{wanted.Text} is not pinned: {e.Message}. Each node resolves the tag itself",
+                Warning = $"{desired.Text} is not pinned: {e.Message}. Each node resolves the tag itself",
             };
         }
         catch (RegistryException e)
@@ -110,7 +110,7 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
         }
     }
 
-    /// <summary>Other containers with the main container's image follow it, such as a migration.</summary>
+    /// <summary>Also updates other containers that use the main container's image, such as a migration.</summary>
     private static ServiceSpec With(ServiceSpec spec, Resolved found)
     {
         var before = spec.Template.Container.Image;
@@ -128,10 +128,13 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     }
 
     /// <summary>Intersects with the stored platforms, which also cover the other containers' images.</summary>
-    private static ImmutableArray<Platform> Narrowed(ImmutableArray<Platform> stored, ImmutableArray<Platform> found) =>
-        found.IsEmpty ? stored
-        : stored.Intersect(found).ToImmutableArray() is { IsEmpty: false } common ? common
-        : found;
+    private static ImmutableArray<Platform> Narrowed(ImmutableArray<Platform> stored, ImmutableArray<Platform> found)
+    {
+        if (found.IsEmpty)
+            return stored;
+        var common = stored.Intersect(found).ToImmutableArray();
+        return common.IsEmpty ? found : common;
+    }
 
     private sealed record Resolved(string Image)
     {

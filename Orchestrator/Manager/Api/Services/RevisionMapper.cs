@@ -15,19 +15,25 @@ internal static class RevisionMapper
             .CountBy(task => task.Revision).ToDictionary();
         return
         [
-            .. all.Select((revision, at) => new RevisionDto
+            .. all.Select((revision, index) => new RevisionDto
             {
                 Number = revision.Number,
                 CreatedAt = revision.Meta.CreatedAt,
                 Current = revision.Number == service.Revision,
                 MadeBy = Wire.OrNull(revision.MadeBy),
                 Image = revision.Spec.Template.Container.Image,
-                Running = revision.Number == service.Revision ? running.GetValueOrDefault(service.TemplateRevision)
-                    : revision.Number == service.TemplateRevision ? 0
-                    : running.GetValueOrDefault(revision.Number),
-                Changes = at == 0 ? null : SpecDifferences.Between(state, all[at - 1].Spec, revision.Spec),
+                Running = RunningTasks(revision.Number),
+                Changes = index == 0 ? null : SpecDifferences.Between(state, all[index - 1].Spec, revision.Spec),
             }),
         ];
+
+        // The tasks of the current template count towards the current revision, even if an earlier one created them.
+        int RunningTasks(ulong number)
+        {
+            if (number == service.Revision)
+                return running.GetValueOrDefault(service.TemplateRevision);
+            return number == service.TemplateRevision ? 0 : running.GetValueOrDefault(number);
+        }
     }
 
     /// <param name="state">contains <paramref name="next"/> and the unchanged tasks</param>

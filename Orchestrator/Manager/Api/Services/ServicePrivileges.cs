@@ -7,14 +7,15 @@ using Orchestrator.Manager.Api.Access;
 namespace Orchestrator.Manager.Api.Services;
 
 /// <summary>
-/// Keeps the permission to deploy from being root: changing or entering a service requires the host permissions and the
-/// service account's permissions of that service, and of all services that share a network or volumes with it.
+/// Prevents privilege escalation through deployments. Changing or entering a service requires its host permissions and
+/// its service account's permissions, and those of all services that share a network or volumes with it. A "sharer"
+/// uses the network or volumes of a "source". A spec's restrictions record the host permissions that its author lacked.
 /// </summary>
 internal static class ServicePrivileges
 {
     /// <summary>
-    /// Only the administrator and deploy webhooks have it. The creator of a webhook was checked, and it only changes
-    /// the version of the image.
+    /// Skips these checks. Only the administrator and deploy webhooks have it. A webhook's creator was checked, and a
+    /// webhook changes only the image version.
     /// </summary>
     private static readonly Permission Unchecked = new(Verb.Update, "service-image");
 
@@ -72,36 +73,31 @@ internal static class ServicePrivileges
     {
         var (caller, old) = (manager.Caller, state.Service(next.Id));
         List<Change> guards = [];
-        if (ServiceOptions.ServiceAccount.Of(next.Spec) is { Length: > 0 } name)
-        {
-            if (state.AccountOf(next.Spec) is { } account)
-                guards.Add(Change.Require(account));
-            else if (old is null || ServiceOptions.ServiceAccount.Of(old.Spec) != name)
-                throw ApiException.Bad($"label {ServiceOptions.ServiceAccount.Label}: service account {name} does not "
-                    + $"exist: create it with swarmnet service-account create{Namespaces.Flag(next.Namespace)}");
-        }
+        if (AccountGuard(state, old, next) is { } accountGuard)
+            guards.Add(accountGuard);
 
         var isChecked = !caller.Has(Unchecked);
-        var isPlain = old is null && (isChecked || state.Access is not null) && IsPlain(state, next, manager.TlsPort);
-        if (isChecked && !isPlain)
+        var isUnprivileged = old is null && (isChecked || state.Access is not null)
+            && IsUnprivileged(state, next, manager.TlsPort);
+        if (isChecked && !isUnprivileged)
         {
             if (old is not null)
                 RequireControl(manager, state, old);
             RequireControl(manager, state, next);
         }
 
-        var lacked = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
-        var restrictions = AuthorRestrictions.After(lacked, old?.Spec, next.Spec);
-        // An idle job has only finished tasks to show that the restriction would keep it from running.
-        if (old is not null && (restrictions & lacked & ~old.Spec.Restrictions) != HostRestrictions.None)
+        var missing = isChecked ? AuthorRestrictions.Of(caller, Namespaces.FromStored(next.Namespace)) : 0;
+        var restrictions = AuthorRestrictions.After(missing, old?.Spec, next.Spec);
+        // For an idle job, only its finished tasks show that the restriction would prevent it from running.
+        if (old is not null && (restrictions & missing & ~old.Spec.Restrictions) != HostRestrictions.None)
             RequireControl(manager, state, old, withFinishedTasks: true);
-        if (state.Access is { } access && !isPlain)
+        if (state.Access is { } access && !isUnprivileged)
         {
             var gainsAccess = GainsAccess(state, old, next, manager.TlsPort);
             if (gainsAccess)
                 RequireTrustedSharers(caller, state, next);
             // A transaction cannot require that a sharer or its source is absent, so a shared row orders these writes.
-            if (gainsAccess || (lacked != HostRestrictions.None && AddsSource(old, next)))
+            if (gainsAccess || (missing != HostRestrictions.None && AddsSource(old, next)))
                 guards.Add(Change.Update(access));
         }
 
@@ -113,8 +109,21 @@ internal static class ServicePrivileges
             : WithSpec(changes, next.Id, next.Spec with { Restrictions = restrictions });
     }
 
-    /// <summary>Most new services need no permission and share nothing, which is much cheaper to establish.</summary>
-    private static bool IsPlain(StateSnapshot state, Service created, int? apiPort) =>
+    /// <returns>a precondition that the service account stays unchanged; null without an account</returns>
+    private static Change? AccountGuard(StateSnapshot state, Service? old, Service next)
+    {
+        if (ServiceOptions.ServiceAccount.Of(next.Spec) is not { Length: > 0 } name)
+            return null;
+        if (state.AccountOf(next.Spec) is { } account)
+            return Change.Require(account);
+        if (old is null || ServiceOptions.ServiceAccount.Of(old.Spec) != name)
+            throw ApiException.Bad($"label {ServiceOptions.ServiceAccount.Label}: service account {name} does not "
+                + $"exist: create it with swarmnet service-account create{Namespaces.Flag(next.Namespace)}");
+        return null;
+    }
+
+    /// <summary>Fast path: most new services need no permission and share nothing.</summary>
+    private static bool IsUnprivileged(StateSnapshot state, Service created, int? apiPort) =>
         ServiceOptions.ServiceAccount.Of(created.Spec).Length == 0 && Dependencies.Of(created.Spec).IsEmpty
         && !state.Claims.StartingWith(Claim.OnSource(created.Namespace, created.Spec.Name)).Any()
         && !HostNeeds.Of(created.Spec, state, apiPort).Any();
@@ -162,10 +171,10 @@ internal static class ServicePrivileges
 
     private static void Require(Caller caller, ServiceSpec spec, IEnumerable<HostNeed> needs, string subject)
     {
-        var space = Namespaces.FromStored(spec.Namespace);
+        var ns = Namespaces.FromStored(spec.Namespace);
         foreach (var need in needs)
-            if (!caller.Has(need.Permission, space))
-                throw ApiException.Forbidden($"{caller.Lacks(need.Permission, space)}: {subject} has {need.Setting}");
+            if (!caller.Has(need.Permission, ns))
+                throw ApiException.Forbidden($"{caller.Lacks(need.Permission, ns)}: {subject} has {need.Setting}");
     }
 
     private static bool GainsAccess(StateSnapshot state, Service? old, Service next, int? apiPort)
@@ -173,7 +182,7 @@ internal static class ServicePrivileges
         return AccessOf(next).Except(old is null ? [] : AccessOf(old), StringComparer.Ordinal).Any();
 
         IEnumerable<string> AccessOf(Service service) =>
-            from member in ServiceReach.Closure(service, one => ServiceReach.Sources(state, one))
+            from member in ServiceReach.Closure(service, sharer => ServiceReach.Sources(state, sharer))
             from access in HostNeeds.Of(member.Spec, state, apiPort).Select(need => need.Kind)
                 .Append(state.AccountOf(member.Spec)?.Id ?? "")
             where access.Length > 0
@@ -183,9 +192,9 @@ internal static class ServicePrivileges
     /// <summary>A sharer that was admitted while its source had no access would inherit it unchecked.</summary>
     private static void RequireTrustedSharers(Caller caller, StateSnapshot state, Service service)
     {
-        foreach (var sharer in ServiceReach.Closure(service, one => ServiceReach.Sharers(state, one)).Skip(1))
+        foreach (var sharer in ServiceReach.Closure(service, source => ServiceReach.Sharers(state, source)).Skip(1))
             if (ServiceReach.SpecsInUse(state, sharer).Any(spec => spec.Restrictions != HostRestrictions.None)
-                && (ulong)state.RevisionsOf(sharer.Id).Count(one => one.MadeBy == caller.Name) != sharer.Revision)
+                && (ulong)state.RevisionsOf(sharer.Id).Count(stored => stored.MadeBy == caller.Name) != sharer.Revision)
                 throw ApiException.Conflict($"service {sharer.Spec.Name} shares the network or volumes of "
                     + $"{service.Spec.Name} and would gain its host access or service account, but a user without host "
                     + $"permissions wrote it: remove {sharer.Spec.Name} first");

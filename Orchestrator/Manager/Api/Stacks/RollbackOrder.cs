@@ -42,7 +42,7 @@ internal static class RollbackOrder
             manager.Audit?.Parts.AddRange(plan.Changes.Select(change => AuditPartOf(manager, stack, change)));
             return plan with
             {
-                Warnings = [.. warnings.Values.SelectMany(one => one).Union(commit.Warnings)],
+                Warnings = [.. warnings.Values.SelectMany(item => item).Union(commit.Warnings)],
                 Deployment = commit.Revisions.TryGetValue(manager.Namespace, out var number) ? number : null,
             };
         }
@@ -58,7 +58,11 @@ internal static class RollbackOrder
                 $"{change.Name} ({change.Kind} of stack {stack})", request);
     }
 
-    /// <param name="warnings">receives those of each change, by its index</param>
+    /// <summary>
+    /// Turns each planned change into a write, and searches for an order in which the scratch cluster accepts all.
+    /// A service whose data a restored service takes over is removed first; other removals run last.
+    /// </summary>
+    /// <param name="warnings">receives each change's warnings, by its index</param>
     private static async Task<Ordered> OrderAsync(
         ManagerContext manager, ScratchCluster scratch, StackRevision revision,
         Dictionary<int, IReadOnlyList<string>> warnings, CancellationToken ct)
@@ -71,20 +75,13 @@ internal static class RollbackOrder
                 .Select(change => (state.ServiceNamed(change.Name)?.Spec, specs[change.Name])),
             Pruning.DataOf);
         var changes = plan.Changes.OrderByDescending(HandsOverData).ToList();
-        var indexes = changes.Index().ToLookup(one => (one.Item.Kind, one.Item.Name), one => one.Index);
+        var indexes = changes.Index().ToLookup(item => (item.Item.Kind, item.Item.Name), item => item.Index);
         var writes = changes.Select(WriteOf).Select(write => write with { Namespace = manager.Namespace }).ToList();
         var search = new WriteOrder(scratch, writes) { ReleasesRoutes = scratch.Manager.IsSubmission };
         if (await search.FindAsync(ct) is { } order)
             return new(plan with { Changes = [.. order.Select(index => changes[index])] }, changes, writes, search);
 
-        var first = search.Refusals.Values.First();
-        if (first.Status == StatusCodes.Status403Forbidden)
-            manager.Audit?.Deny($"{revision.Stack} (stack)");
-        var reasons = search.Refusals.Select(refusal => $"\n  {changes[refusal.Key].Name}: {refusal.Value.Message}");
-        throw new ApiException(
-            first.Status,
-            $"the rollback to revision {revision.Number} is refused, so nothing was changed:{string.Concat(reasons)}",
-            first.Code);
+        throw Refuse(manager, revision, changes, search);
 
         bool HandsOverData(StackChangeDto change) =>
             change is { Kind: StackChangeDto.Service, Action: StackChangeDto.Remove }
@@ -93,19 +90,19 @@ internal static class RollbackOrder
         DeploymentWrite WriteOf(StackChangeDto change, int index)
         {
             if (change.Action == StackChangeDto.Remove)
-                return new(change.Name, on => RemoveAsync(on, change, ct))
+                return new(change.Name, dryRun => RemoveAsync(dryRun, change, ct))
                 {
                     Phase = HandsOverData(change) ? DeploymentPhases.Change : DeploymentPhases.Prune,
                     RemovedKind = change.Kind,
                 };
-            return new(change.Name, async on =>
-                warnings[index] = await new RestoreWrites(on, revision).RestoreAsync(change.Kind, change.Name, ct))
+            return new(change.Name, async dryRun =>
+                warnings[index] = await new RestoreWrites(dryRun, revision).RestoreAsync(change.Kind, change.Name, ct))
             {
                 After = IsRestoredService(change) ? Prerequisites(specs[change.Name], index) : [],
             };
         }
 
-        // Otherwise a service would get a file's newer version, or take a job's previous run for the new one.
+        // Otherwise a service would get a file's newer version, or mistake a job's previous run for the new one.
         int[] Prerequisites(ServiceSpec spec, int index) =>
         [
             .. ServiceOptions.DependsOn.Of(spec).Where(after => after.Condition == StartCondition.Completed)
@@ -114,6 +111,19 @@ internal static class RollbackOrder
                 .Concat(spec.Template.AllConfigs().Select(file => (StackChangeDto.Config, file.Name)))
                 .SelectMany(key => indexes[key]).Where(other => other < index),
         ];
+    }
+
+    private static ApiException Refuse(
+        ManagerContext manager, StackRevision revision, List<StackChangeDto> changes, WriteOrder search)
+    {
+        var first = search.Refusals.Values.First();
+        if (first.Status == StatusCodes.Status403Forbidden)
+            manager.Audit?.Deny($"{revision.Stack} (stack)");
+        var reasons = search.Refusals.Select(refusal => $"\n  {changes[refusal.Key].Name}: {refusal.Value.Message}");
+        return new ApiException(
+            first.Status,
+            $"the rollback to revision {revision.Number} is refused, so nothing was changed:{string.Concat(reasons)}",
+            first.Code);
     }
 
     private static bool IsRestoredService(StackChangeDto change) =>

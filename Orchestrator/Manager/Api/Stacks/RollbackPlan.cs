@@ -7,7 +7,10 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>Lists the objects of a stack that differ from a revision. Pure; one instance for each request.</summary>
+/// <summary>
+/// Lists the changes that roll a stack back to a revision: networks, files, service names, services and backup
+/// policies are restored in that order, and objects that the revision lacks are removed. Pure; one per request.
+/// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 {
@@ -21,35 +24,28 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
     public StackRollbackDto Write()
     {
         var services = InStartOrder(revision.Services.Where(service => !_target.IsSkipped(service.Spec)));
-        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.IsOneShot))
-            if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
-                _warnings.Add($"one-shot service {job.Name} does not run again, because it may be a migration: to run "
-                    + "its earlier version, deploy the earlier files");
-        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.MayBeHook))
-            if (!RollbackTarget.IsHook(job) && state.ServiceNamed(job.Name) is null)
-                _warnings.Add($"job {job.Name} is not created again, because it may be an install hook: deploy its "
-                    + "manifest to run it");
+        WarnOfSkippedJobs();
         foreach (var network in revision.Networks.Select(network => network.Spec))
             if (network.Labels.GetValueOrDefault(StackLabels.Namespace) == revision.Stack
                 && state.NetworkNamed(network.Name) is null)
-                Restore(StackChangeDto.Network, network.Name, present: null);
+                Restore(StackChangeDto.Network, network.Name, current: null);
         foreach (var file in StackRetention.FilesOf(state, revision))
             AddFile(file, services);
         foreach (var name in revision.ServiceNames)
         {
-            var present = state.Named(StoredKinds.ServiceNames, name.Name);
-            if (present is null || !Canonical.Same(present.Spec, _target.Resolve(name)))
-                Restore(StackChangeDto.ServiceName, name.Name, present);
+            var current = state.Named(StoredKinds.ServiceNames, name.Name);
+            if (current is null || !Canonical.Same(current.Spec, _target.Resolve(name)))
+                Restore(StackChangeDto.ServiceName, name.Name, current);
         }
         services.ForEach(AddService);
         AddBackupPolicies();
         Remove(
             StackChangeDto.Service,
-            _objects.Services.Where(one => !RollbackTarget.IsHook(one.Spec)).Select(one => one.Spec.Name),
-            revision.Services.Select(one => one.Spec.Name));
+            _objects.Services.Where(item => !RollbackTarget.IsHook(item.Spec)).Select(item => item.Spec.Name),
+            revision.Services.Select(item => item.Spec.Name));
         Remove(
-            StackChangeDto.ServiceName, _objects.ServiceNames.Select(one => one.Spec.Name),
-            revision.ServiceNames.Select(one => one.Name));
+            StackChangeDto.ServiceName, _objects.ServiceNames.Select(item => item.Spec.Name),
+            revision.ServiceNames.Select(item => item.Name));
         WarnOfScope();
         return new StackRollbackDto
         {
@@ -64,15 +60,15 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
 
     private static List<RecordedService> InStartOrder(IEnumerable<RecordedService> services)
     {
-        var left = services.ToDictionary(service => service.Spec.Name, StringComparer.OrdinalIgnoreCase);
+        var pending = services.ToDictionary(service => service.Spec.Name, StringComparer.OrdinalIgnoreCase);
         List<RecordedService> ordered = [];
-        foreach (var name in left.Keys.Order(StringComparer.Ordinal).ToList())
+        foreach (var name in pending.Keys.Order(StringComparer.Ordinal).ToList())
             Visit(name);
         return ordered;
 
         void Visit(string name)
         {
-            if (!left.Remove(name, out var service))
+            if (!pending.Remove(name, out var service))
                 return;
             foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
                 Visit(after.Service);
@@ -90,41 +86,53 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         };
     }
 
+    private void WarnOfSkippedJobs()
+    {
+        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.IsOneShot))
+            if (state.ServiceNamed(job.Name) is not { } kept || !StackObjects.AreSame(kept.Spec, _target.Resolve(job)))
+                _warnings.Add($"one-shot service {job.Name} does not run again, because it may be a migration: to run "
+                    + "its earlier version, deploy the earlier files");
+        foreach (var job in revision.Services.Select(service => service.Spec).Where(_target.MayBeHook))
+            if (!RollbackTarget.IsHook(job) && state.ServiceNamed(job.Name) is null)
+                _warnings.Add($"job {job.Name} is not created again, because it may be an install hook: deploy its "
+                    + "manifest to run it");
+    }
+
     private void AddFile(RecordedFile file, List<RecordedService> services)
     {
-        var (kind, present) = (RollbackTarget.KindOf(file), _target.Present(file));
+        var (kind, current) = (RollbackTarget.KindOf(file), _target.Present(file));
         if (_target.Content(file) is not { } content)
         {
-            if (present is not null)
+            if (current is not null)
                 _warnings.Add($"{kind} {file.Name} keeps its present content: that of revision {revision.Number} was "
                     + "removed");
-            else if (services.Exists(service => SpecReferences.FilesOf(service.Spec).Any(one => one.Id == file.Id)))
+            else if (services.Exists(service => SpecReferences.FilesOf(service.Spec).Any(item => item.Id == file.Id)))
                 throw ApiException.Missing($"revision {revision.Number} needs {kind} {file.Name}, which was removed: "
                     + $"create it again with swarmnet {kind} create {file.Name} FILE");
         }
-        else if (present is null || !RollbackTarget.HaveSameContent(present, content))
+        else if (current is null || !RollbackTarget.HaveSameContent(current, content))
         {
-            if (present is Secret && OpensRepository(file.Name))
+            if (current is Secret && OpensRepository(file.Name))
             {
                 _warnings.Add($"secret {file.Name} keeps its present content, which opens a backup repository");
                 return;
             }
             _restoredFiles.Add(file.Id);
-            Restore(kind, file.Name, present);
+            Restore(kind, file.Name, current);
         }
-        else if (_objects.Owns(present) && !present.Labels.SequenceEqual(file.Labels))
-            Restore(kind, file.Name, present);
+        else if (_objects.Owns(current) && !current.Labels.SequenceEqual(file.Labels))
+            Restore(kind, file.Name, current);
     }
 
     private void AddService(RecordedService recorded)
     {
-        var (spec, present) = (recorded.Spec, state.ServiceNamed(recorded.Spec.Name));
-        var hasFailed = present?.UpdateStatus is { HasFailed: true } or { State: UpdateState.RollbackPaused };
-        if (present is not null && !hasFailed && StackObjects.AreSame(present.Spec, _target.Resolve(spec))
+        var (spec, current) = (recorded.Spec, state.ServiceNamed(recorded.Spec.Name));
+        var hasFailed = current?.UpdateStatus is { HasFailed: true } or { State: UpdateState.RollbackPaused };
+        if (current is not null && !hasFailed && StackObjects.AreSame(current.Spec, _target.Resolve(spec))
             && !SpecReferences.FilesOf(spec).Any(file => _restoredFiles.Contains(file.Id)))
             return;
-        Restore(StackChangeDto.Service, spec.Name, present);
-        foreach (var source in Pruning.DataOf(present?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
+        Restore(StackChangeDto.Service, spec.Name, current);
+        foreach (var source in Pruning.DataOf(current?.Spec).Except(spec.Template.AllMounts().Select(SourceOf)))
             _warnings.Add($"service {spec.Name} does not mount {source} in revision {revision.Number}: that "
                 + "data is kept, but not copied");
     }
@@ -137,17 +145,17 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         foreach (var recorded in revision.BackupPolicies)
         {
             var volume = recorded.Volume;
-            var present =
+            var current =
                 state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(revision.Namespace, volume));
-            if (present is null)
-                Restore(StackChangeDto.BackupPolicy, volume, present);
-            else if (present.Stack != revision.Stack)
+            if (current is null)
+                Restore(StackChangeDto.BackupPolicy, volume, current);
+            else if (current.Stack != revision.Stack)
                 _warnings.Add($"the backup policy of volume {volume} is kept: it no longer belongs to the stack");
-            else if (!Canonical.Same(RecordedBackupPolicy.Of(present), _target.Resolve(recorded)))
+            else if (!Canonical.Same(RecordedBackupPolicy.Of(current), _target.Resolve(recorded)))
             {
-                Restore(StackChangeDto.BackupPolicy, volume, present);
+                Restore(StackChangeDto.BackupPolicy, volume, current);
                 var next = recorded.Settings.Repository;
-                if (AdviceFor(present).MovedTo(next.Location, next.PasswordSecret) is { } moved)
+                if (AdviceFor(current).MovedTo(next.Location, next.PasswordSecret) is { } moved)
                     _warnings.Add(moved);
             }
         }
@@ -156,7 +164,8 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         _warnings.AddRange(added.Select(policy => policy.IsAdopted
             ? $"the backup policy of volume {policy.Volume} is kept: it existed before the stack declared it"
             : AdviceFor(policy).Removed()));
-        Remove(StackChangeDto.BackupPolicy, added.Where(one => !one.IsAdopted).Select(one => one.Volume), recorded: []);
+        var removed = added.Where(policy => !policy.IsAdopted).Select(policy => policy.Volume);
+        Remove(StackChangeDto.BackupPolicy, removed, recorded: []);
     }
 
     private void WarnOfScope()
@@ -168,18 +177,18 @@ internal sealed class RollbackPlan(StateSnapshot state, StackRevision revision)
         else if (_changes.Count > 0 && history.Newest is { IsExternal: true } newest && newest.Number > revision.Number)
             _warnings.Add($"the rollback reverts revision {newest.Number}, in which other commands changed the stack: "
                 + $"to go further back, see swarmnet stack history {revision.Stack}");
-        var others = history.All.Where(one => one.Number > revision.Number).SelectMany(one => one.OtherNamespaces);
-        foreach (var space in others.Distinct())
-            _warnings.Add($"the stack's objects in namespace {space} are rolled back separately: see "
-                + $"swarmnet stack history -n {space} {revision.Stack}");
+        var others = history.All.Where(item => item.Number > revision.Number).SelectMany(item => item.OtherNamespaces);
+        foreach (var ns in others.Distinct())
+            _warnings.Add($"the stack's objects in namespace {ns} are rolled back separately: see "
+                + $"swarmnet stack history -n {ns} {revision.Stack}");
     }
 
-    private void Restore(string kind, string name, IStoreObject? present) => _changes.Add(new()
+    private void Restore(string kind, string name, IStoreObject? current) => _changes.Add(new()
     {
-        Kind = kind, Name = name, Action = present is null ? StackChangeDto.Create : StackChangeDto.Update,
+        Kind = kind, Name = name, Action = current is null ? StackChangeDto.Create : StackChangeDto.Update,
     });
 
-    private void Remove(string kind, IEnumerable<string> present, IEnumerable<string> recorded) => _changes.AddRange(
-        present.Except(recorded, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal)
+    private void Remove(string kind, IEnumerable<string> current, IEnumerable<string> recorded) => _changes.AddRange(
+        current.Except(recorded, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal)
             .Select(name => new StackChangeDto { Kind = kind, Name = name, Action = StackChangeDto.Remove }));
 }

@@ -22,7 +22,7 @@ internal sealed class TaskEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var state = IsOfWholeNode(http, manager.Caller) ? manager.State.Unscoped : manager.State;
+        var state = ListsWholeNode(http, manager.Caller) ? manager.State.Unscoped : manager.State;
         var mapper = new TaskMapper(state);
         IReadOnlyList<TaskDto> list = [.. TaskList.Find(state, http).Select(task =>
         {
@@ -35,11 +35,16 @@ internal sealed class TaskEndpoints(ApiContext context)
         return Respond.JsonAsync(http, list, WireJson.Default.IReadOnlyListTaskDto);
     }
 
-    /// <summary>Before draining a node, a cluster-wide caller must see all that runs there.</summary>
-    private static bool IsOfWholeNode(HttpContext http, Caller caller) =>
-        caller.Namespace == Namespaces.Default && NamespacePrefix.Selected(http) is null
-        && caller.Has(new Permission(Verb.Read, "task"), Namespaces.All)
-        && ListFilters.Unchecked(http) is var filters && filters["node"].Count > 0 && filters["service"].Count == 0;
+    /// <summary>Before draining a node, a cluster-wide caller must see its tasks in all namespaces.</summary>
+    private static bool ListsWholeNode(HttpContext http, Caller caller)
+    {
+        var isClusterWide = caller.Namespace == Namespaces.Default && NamespacePrefix.Selected(http) is null
+            && caller.Has(new Permission(Verb.Read, "task"), Namespaces.All);
+        if (!isClusterWide)
+            return false;
+        var filters = ListFilters.Unchecked(http);
+        return filters["node"].Count > 0 && filters["service"].Count == 0;
+    }
 
     private Task InspectAsync(HttpContext http)
     {

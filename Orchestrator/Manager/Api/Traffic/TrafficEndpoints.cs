@@ -52,9 +52,9 @@ internal sealed class TrafficEndpoints(ApiContext context)
             throw ApiException.Bad($"tail must be at most {MaxTail}, or all");
         // An earlier namespace of this name belonged to another team.
         if (manager.Namespace.Length > 0
-            && state.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace) is { } space
-            && !(since > space.Meta.CreatedAt))
-            since = space.Meta.CreatedAt;
+            && state.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace) is { } ns
+            && !(since > ns.Meta.CreatedAt))
+            since = ns.Meta.CreatedAt;
         return new AccessLogStreamRequest
         {
             Namespace = manager.Namespace,
@@ -70,11 +70,14 @@ internal sealed class TrafficEndpoints(ApiContext context)
         };
     }
 
-    private static Service ProxiedService(StateSnapshot state, string name) =>
-        Lookups.Service(state, name) is var service && ClusterTraffic.UsesProxy(service)
-            ? service
-            : throw ApiException.Bad(
+    private static Service ProxiedService(StateSnapshot state, string name)
+    {
+        var service = Lookups.Service(state, name);
+        if (!ClusterTraffic.UsesProxy(service))
+            throw ApiException.Bad(
                 $"service {service.Spec.Name} has no access log: it has neither a --domain nor an --http-port");
+        return service;
+    }
 
     private static int ParseStatus(string text) => text.Trim().ToLowerInvariant() switch
     {

@@ -4,7 +4,7 @@ using Orchestrator.Control.Usage.Recommending;
 
 namespace Orchestrator.Manager.Api.Usage;
 
-/// <summary>Whether the nodes that a service may use have room for its tasks with other reservations.</summary>
+/// <summary>Checks whether a service's eligible nodes have capacity for its tasks with new reservations.</summary>
 internal sealed class SizingFit(StateSnapshot state, Service service)
 {
     private readonly Node[] _nodes =
@@ -13,7 +13,7 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
             && PlacementFit.ReasonAgainst(node, service.Spec) is null),
     ];
 
-    /// <summary>The cores of the smallest node, in billionths.</summary>
+    /// <summary>The CPU capacity of the smallest node, in nanocores.</summary>
     public long MaxCpuLimit => _nodes.Select(node => node.Description.Resources.NanoCpus).DefaultIfEmpty().Min();
 
     /// <returns>null if the proposal can be applied</returns>
@@ -35,26 +35,28 @@ internal sealed class SizingFit(StateSnapshot state, Service service)
             return null;
         var own = state.TasksOf(service.Id).Values.Where(TaskTable.HoldsNode).ToLookup(
             task => task.NodeId!.Value, task => state.SpecOf(task).Template.TotalReservations() ?? new());
-        long[] room = [.. _nodes.Select(node => RoomOn(node, own[node.Id], next))];
-        var (fitting, wanted) = service.Spec.Mode.IsPerNode
-            ? (room.LongCount(tasks => tasks > 0), _nodes.Length)
-            : (room.Sum(), long.CreateSaturating(state.ScaledSpecOf(service).Mode.AtOnce));
-        return fitting == 0 ? "no node has room for a task with these reservations"
-            : fitting < wanted ? $"the nodes have room for only {fitting} of {wanted} tasks with these reservations"
+        long[] perNode = [.. _nodes.Select(node => TasksFitting(node, own[node.Id], next))];
+        var (fitting, desired) = service.Spec.Mode.IsPerNode
+            ? (perNode.LongCount(tasks => tasks > 0), _nodes.Length)
+            : (perNode.Sum(), long.CreateSaturating(state.ScaledSpecOf(service).Mode.AtOnce));
+        if (fitting == 0)
+            return "no node has room for a task with these reservations";
+        return fitting < desired
+            ? $"the nodes have room for only {fitting} of {desired} tasks with these reservations"
             : null;
     }
 
-    /// <param name="replaced">the reservations of the service's tasks there</param>
-    private long RoomOn(Node node, IEnumerable<NodeResources> replaced, NodeResources task)
+    /// <param name="replaced">the reservations of the service's current tasks on the node</param>
+    private long TasksFitting(Node node, IEnumerable<NodeResources> replaced, NodeResources task)
     {
         var capacity = Capacities.Of(node.Description, state.Cluster?.Spec.Overcommit ?? 0);
         var used = state.UsageOf(node.Id);
         var (cpu, memory) = (capacity.NanoCpus - used.NanoCpus, capacity.MemoryBytes - used.MemoryBytes);
         foreach (var reserved in replaced)
             (cpu, memory) = (cpu + reserved.NanoCpus, memory + reserved.MemoryBytes);
-        return Math.Min(Times(cpu, task.NanoCpus), Times(memory, task.MemoryBytes));
+        return Math.Min(Fit(cpu, task.NanoCpus), Fit(memory, task.MemoryBytes));
     }
 
-    private static long Times(long free, long each) =>
+    private static long Fit(long free, long each) =>
         each == 0 ? int.MaxValue : Math.Clamp(free / each, 0, int.MaxValue);
 }

@@ -15,7 +15,7 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
 {
     private const int MinPeriod = 60;
 
-    /// <summary>The most steps of a response whose step was not requested.</summary>
+    /// <summary>The maximum number of points in a response if the request specifies no step.</summary>
     private const int DefaultPoints = 720;
 
     public void Map(IEndpointRouteBuilder routes)
@@ -74,12 +74,14 @@ internal sealed class UsageHistoryEndpoints(ApiContext context)
         return key => Read(manager, key, now - period, now, (int)step);
     }
 
-    private static int PeriodOf(HttpContext http, int byDefault) =>
-        (http.Number("period", "whole") ?? (ulong)byDefault) is var period
-        && period >= MinPeriod && period <= (ulong)HistoryTier.Coarsest.Retention
-            ? (int)period
-            : throw ApiException.Bad(
+    private static int PeriodOf(HttpContext http, int byDefault)
+    {
+        var period = http.Number("period", "whole") ?? (ulong)byDefault;
+        if (period < MinPeriod || period > (ulong)HistoryTier.Coarsest.Retention)
+            throw ApiException.Bad(
                 $"period: must be from {MinPeriod} to {HistoryTier.Coarsest.Retention} seconds (14 days)");
+        return (int)period;
+    }
 
     private static UsageTimeline Read(ManagerContext manager, ulong key, long from, long until, int step) =>
         manager.History?.ReadTimeline(key, from, until, step) ?? new(from, step, []);

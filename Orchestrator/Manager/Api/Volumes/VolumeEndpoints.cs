@@ -74,15 +74,21 @@ internal sealed class VolumeEndpoints(ApiContext context)
         return manager;
     }
 
-    private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
-        !http.Request.Query.ContainsKey("copy") ? writes.Remove(node, http.Flag("stale"), force: http.Flag("force"))
-        : node is null ? throw ApiException.Bad("a copy (--copy) requires its node (--node)")
-        : writes.Remove(node, onlyStale: true, http.Argument("copy")));
+    private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) => SelectsCopy(http, node)
+        ? writes.Remove(node, onlyStale: true, http.Argument("copy"))
+        : writes.Remove(node, http.Flag("stale"), force: http.Flag("force")));
 
     private Task ResetAsync(HttpContext http) => WriteAsync(http, (writes, node) =>
-        node is not null ? writes.ResetTo(node, http.Argument("copy"))
-        : http.Request.Query.ContainsKey("copy") ? throw ApiException.Bad("a copy (--copy) requires its node (--node)")
-        : writes.Reset());
+    {
+        var copy = SelectsCopy(http, node) ? http.Argument("copy") : "";
+        return node is null ? writes.Reset() : writes.ResetTo(node, copy);
+    });
+
+    private static bool SelectsCopy(HttpContext http, Node? node)
+    {
+        var selects = http.Request.Query.ContainsKey("copy");
+        return selects && node is null ? throw ApiException.Bad("a copy (--copy) requires its node (--node)") : selects;
+    }
 
     private Task ListAsync(HttpContext http)
     {
@@ -139,8 +145,12 @@ internal sealed class VolumeEndpoints(ApiContext context)
     }
 
     /// <summary>An empty value is refused: from an unset shell variable it would select all nodes.</summary>
-    private static Node? NodeOf(HttpContext http, StateSnapshot state, string key = "node") =>
-        !http.Request.Query.ContainsKey(key) ? null
-        : http.Argument(key) is { Length: > 0 } node ? Lookups.Node(state, node)
-        : throw ApiException.Bad($"{key} is empty: give the name or id of a node");
+    private static Node? NodeOf(HttpContext http, StateSnapshot state, string key = "node")
+    {
+        if (!http.Request.Query.ContainsKey(key))
+            return null;
+        return http.Argument(key) is { Length: > 0 } node
+            ? Lookups.Node(state, node)
+            : throw ApiException.Bad($"{key} is empty: give the name or id of a node");
+    }
 }

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Volumes.Moves;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Describes the volumes of a state for the API.</summary>
+/// <summary>Describes volumes for the API. A hold reserves a copy for a move, a backup or a restore.</summary>
 internal sealed class VolumeView(StateSnapshot state)
 {
     private readonly VolumeUsers _users = new(state);
@@ -19,10 +19,10 @@ internal sealed class VolumeView(StateSnapshot state)
         ApiException.Missing($"volume {EngineNames.Plain(name)} not found");
 
     /// <summary>For a request that needs one volume, but names a slot template.</summary>
-    public static string TemplateProblem(StateSnapshot state, string space, string template)
+    public static string TemplateProblem(StateSnapshot state, string ns, string template)
     {
         const int MaxNames = 20;
-        var names = state.Volumes.Values.Where(copy => copy.Namespace == space).Select(copy => copy.PlainName)
+        var names = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.PlainName)
             .Where(name => SlotTemplates.Matches(template, name)).Distinct().ToArray();
         if (names.Length == 0)
             return $"no volume matches the template {template}";
@@ -67,12 +67,14 @@ internal sealed class VolumeView(StateSnapshot state)
             var node => node.Status.State.Word(),
         },
         EngineName = volume.EngineName,
-        State = volume.Removal.Length > 0 ? VolumeCopyDto.Removing
-            : volume.IsIncomplete ? VolumeCopyDto.Incomplete
-            : volume.IsStale ? VolumeCopyDto.Stale
-            : IsMissing(volume) ? VolumeCopyDto.Missing
-            : IsInUse(volume) ? VolumeCopyDto.InUse
-            : VolumeCopyDto.Unused,
+        State = volume switch
+        {
+            { Removal.Length: > 0 } => VolumeCopyDto.Removing,
+            { IsIncomplete: true } => VolumeCopyDto.Incomplete,
+            { IsStale: true } => VolumeCopyDto.Stale,
+            _ when IsMissing(volume) => VolumeCopyDto.Missing,
+            _ => IsInUse(volume) ? VolumeCopyDto.InUse : VolumeCopyDto.Unused,
+        },
         PerNode = volume.IsPerNode,
         Slots = volume.Slots,
         UsedBy = NamesOf(UsersOf(volume)),

@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Volumes;
 /// <summary>Warns about mounts that will not do what a spec suggests. Pure.</summary>
 internal static class VolumeWarnings
 {
-    /// <param name="state">without the spec</param>
+    /// <param name="state">before the spec is stored</param>
     public static IEnumerable<string> Of(ServiceSpec spec, StateSnapshot state)
     {
         if (!spec.Template.HasMounts())
@@ -34,7 +34,13 @@ internal static class VolumeWarnings
             && mount is { Type: MountType.Volume, Source.Length: 0, Volume: null or { Driver: null } }))
             yield return $"the volume at {anonymous.Target} of service {spec.Name} has no name, so each task starts "
                 + "with an empty one: name the volume to keep its data across restarts and updates";
-        foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(one => one.Name))
+        foreach (var warning in OfNamedVolumes(state, spec, old))
+            yield return warning;
+    }
+
+    private static IEnumerable<string> OfNamedVolumes(StateSnapshot state, ServiceSpec spec, Service? old)
+    {
+        foreach (var (name, mount) in VolumeMounts.Of(spec, old?.Id ?? new(""), slot: 1).DistinctBy(use => use.Name))
         {
             var previous = old?.Spec.Template.AllMounts().FirstOrDefault(
                 other => other.Type == MountType.Volume && other.Source == mount.Source && !other.IsScratch());
@@ -43,10 +49,10 @@ internal static class VolumeWarnings
             if (previous is null && ExcludedCopy(state, spec, name) is { } host)
                 yield return $"volume {EngineNames.Plain(name)} is on node {host}, which the service's constraints "
                     + "exclude: its tasks cannot use that data";
-            if (VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
-                && VolumeMounts.IsSharedByReplicas(spec, mount)
-                && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous))
-                && !ServiceOptions.VolumeFailover.Of(spec))
+            var isShared = VolumeMounts.IsLocal(mount) && !mount.ReadOnly && !spec.Mode.IsPerNode
+                && VolumeMounts.IsSharedByReplicas(spec, mount);
+            var isNewlyShared = isShared && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous));
+            if (isNewlyShared && !ServiceOptions.VolumeFailover.Of(spec))
                 yield return SharedByReplicas(state, name, EngineNames.Plain(name));
         }
     }
@@ -58,18 +64,18 @@ internal static class VolumeWarnings
 
     private static string? WhereOptionsDiffer(StateSnapshot state, string name, Mount mount, Mount? previous)
     {
-        var wanted = VolumeDrivers.Fingerprint(mount.Volume?.Driver);
-        var isChanged = previous is not null && VolumeDrivers.Fingerprint(previous.Volume?.Driver) != wanted;
-        if (wanted == 0 && !isChanged)
+        var desired = VolumeDrivers.Fingerprint(mount.Volume?.Driver);
+        var isChanged = previous is not null && VolumeDrivers.Fingerprint(previous.Volume?.Driver) != desired;
+        if (desired == 0 && !isChanged)
             return null; // a mount without options accepts the volume as it is
         var hosts = state.Nodes.Values.Select(node => node.Description)
             .Where(node => node.Volumes?.Find(name) is not null).ToArray();
         if (hosts.Length == 0)
             return isChanged ? "on the nodes where it exists" : null;
-        return hosts.Where(node => node.Volumes!.Find(name)!.Fingerprint != wanted).ToArray() switch
+        return hosts.Where(node => node.Volumes!.Find(name)!.Fingerprint != desired).ToArray() switch
         {
             [] => null,
-            [var one] => $"on node {one.Hostname}",
+            [var only] => $"on node {only.Hostname}",
             var many => $"on {many.Length} nodes",
         };
     }

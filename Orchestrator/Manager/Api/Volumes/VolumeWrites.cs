@@ -5,16 +5,19 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; one instance a decision.</summary>
-/// <param name="name">as <see cref="Volume.Name"/></param>
-/// <param name="requestId">unique</param>
+/// <summary>
+/// Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per decision. A copy is a
+/// volume's record for one node. A bound copy is the one that all tasks use; a stale copy was replaced, but keeps its
+/// data. A hold reserves a copy for a move, a backup or a restore.
+/// </summary>
+/// <param name="name">in the form of <see cref="Volume.Name"/></param>
 internal sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {
-    private readonly string _shown = EngineNames.Plain(name);
+    private readonly string _label = EngineNames.Plain(name);
     private readonly VolumeView _view = new(state);
     private readonly VolumeDraft _draft = new(state, now);
 
-    /// <summary>Requests the deletion of the data. A row goes when its node has confirmed the deletion.</summary>
+    /// <summary>Requests the deletion of the data. A record is removed once its node confirms the deletion.</summary>
     /// <param name="node">null: on all nodes</param>
     /// <param name="onlyStale">skips the incomplete copies that were kept, which may have the newest data</param>
     /// <param name="incomplete">engine name of the one incomplete copy to delete; null for the default</param>
@@ -27,7 +30,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
                 : !onlyStale || (copy.IsStale && copy is not { IsIncomplete: true, Hold: null })).ToArray();
         if (copies.Length == 0)
             throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
-                $"volume {_shown} has no such copy: see swarmnet volume ls");
+                $"volume {_label} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
         var needs = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
         if (copies.Select(needs.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
@@ -38,7 +41,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
                 _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
             else
-                throw ApiException.Conflict($"volume {_shown} is on node {copy.Hostname}, which cannot remove volumes: "
+                throw ApiException.Conflict($"volume {_label} is on node {copy.Hostname}, which cannot remove volumes: "
                     + "it needs this version of swarmnet");
         // After a cluster restore, the state may have only stale copies of a name that a service needs.
         var isWholeName = node is null && !onlyStale && incomplete is null
@@ -53,7 +56,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         RequireNoHold(_draft.CopiesOf(name));
         // Tasks also wait for copies that were created by hand, which have no row yet.
         if (_draft.CopiesOf(name).Count == 0)
-            foreach (var node in state.Nodes.Values.Where(one => one.Description.Volumes?.Find(name)?.IsLocal == true))
+            foreach (var node in state.Nodes.Values.Where(n => n.Description.Volumes?.Find(name)?.IsLocal == true))
                 _draft.Put(_draft.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
         if (_draft.CopiesOf(name).Count == 0)
             throw VolumeView.NotFound(name);
@@ -67,28 +70,22 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
         RequireNoHold(_draft.CopiesOf(name));
-        // An older agent reports no inventory, so the user's word has to do.
-        bool Exists(string engineName) => !node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
-            ? node.Description.RunsImages
-            : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
-        var target = _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
-            .Append(Unrecorded(node, chosen)).Where(copy => Exists(copy.EngineName))
-            .Where(copy => chosen.Length > 0
-                ? copy.EngineName == chosen
-                : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
-            // An active copy that exists but counts as missing has just been restored by hand.
-            .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
+        var target = FindTarget(node, chosen);
         if (target is null && chosen.Length > 0)
-            throw ApiException.Missing($"volume {_shown} has no copy {chosen} on node {node.Description.Hostname}");
+            throw ApiException.Missing($"volume {_label} has no copy {chosen} on node {node.Description.Hostname}");
         if (target is not { Removal.Length: 0 })
-            throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {_shown}: create it "
-                + "there with docker volume create" + (name == _shown ? "" : $" {name}")
+            throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {_label}: create it "
+                + "there with docker volume create" + (name == _label ? "" : $" {name}")
                 + ", and copy the data into it first");
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
-        var replaced = (isBound ? active.Where(copy => copy.IsBound || !copy.Slots.IsEmpty)
-                : target.IsActive ? [] : Replaceable())
-            .Union(active.Where(copy => copy.NodeId == node.Id)).Where(copy => copy.Key != target.Key).ToArray();
+        IEnumerable<Volume> superseded = [];
+        if (isBound)
+            superseded = active.Where(copy => copy.IsBound || !copy.Slots.IsEmpty);
+        else if (!target.IsActive)
+            superseded = Replaceable();
+        var replaced = superseded.Union(active.Where(copy => copy.NodeId == node.Id))
+            .Where(copy => copy.Key != target.Key).ToArray();
         Release(replaced);
         _draft.PutKeepingGeneration(_draft.WithNextGeneration(target) with
         {
@@ -99,7 +96,24 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         return [.. _draft.Changes, .. Evictions(_view.IsMissing(target) ? [.. replaced, target] : replaced)];
     }
 
-    /// <summary>A row for a copy that was created by hand, or that a restored state does not know.</summary>
+    /// <returns>the chosen copy, or else the best complete one, among those that exist on the node</returns>
+    private Volume? FindTarget(Node node, string chosen)
+    {
+        return _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
+            .Append(Unrecorded(node, chosen)).Where(copy => Exists(copy.EngineName))
+            .Where(copy => chosen.Length > 0
+                ? copy.EngineName == chosen
+                : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
+            // An active copy that exists but counts as missing has just been restored by hand.
+            .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
+
+        // An older agent reports no inventory, so the volume is assumed to exist.
+        bool Exists(string engineName) => !node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
+            ? node.Description.RunsImages
+            : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
+    }
+
+    /// <summary>A record for a copy that was created by hand, or that a restored state lacks.</summary>
     private Volume Unrecorded(Node node, string engineName)
     {
         var row = _draft.New(name, node, requestId) with { IsStale = true };
@@ -119,7 +133,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
 
     private void Release(Volume[] copies)
     {
-        RequireNone(copies.SelectMany(_view.UsersOf).Where(task =>
+        RequireNoUsers(copies.SelectMany(_view.UsersOf).Where(task =>
             task.Status.State is TaskState.Starting or TaskState.Running
             && state.Node(task.NodeId!.Value) is { IsDown: false }));
         foreach (var copy in copies)
@@ -136,7 +150,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
         var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
             .OfType<Node>().Where(node => node.IsDown);
-        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_shown} was reset")))
+        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_label} was reset")))
             .Concat(down.Select(Change.Require));
     }
 
@@ -146,10 +160,10 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             throw ApiException.Conflict($"{text}: wait until that has finished, or cancel it", ErrorCodes.InUse);
     }
 
-    private void RequireNone(IEnumerable<ServiceTask> users)
+    private void RequireNoUsers(IEnumerable<ServiceTask> users)
     {
         if (_view.NamesOf(users) is [var first, .. var others])
-            throw ApiException.Conflict($"volume {_shown} is in use by task {first}"
+            throw ApiException.Conflict($"volume {_label} is in use by task {first}"
                 + (others.Length > 0 ? $" and {others.Length} more" : "")
                 + ": remove the service or scale it to 0 first", ErrorCodes.InUse);
     }

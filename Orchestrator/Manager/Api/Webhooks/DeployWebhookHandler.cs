@@ -14,17 +14,17 @@ using Orchestrator.Manager.Api.Services;
 namespace Orchestrator.Manager.Api.Webhooks;
 
 /// <summary>
-/// Answers who calls a service's hook. Whoever has no secret is told nothing, not even that there are hooks. The path
-/// is a secret, so it is in no message.
+/// Serves deploy webhook calls. A caller without a valid secret learns nothing, not even that webhooks exist. The path
+/// contains the secret, so it appears in no message.
 /// </summary>
 internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger logger)
 {
     /// <summary>Bytes. The body is only read to recognize notifications that are not pushes.</summary>
     public const int MostOfBody = 256 * 1024;
 
-    /// <summary>Of one hook: a burst, then one in so many seconds.</summary>
+    /// <summary>The rate limit per webhook: a burst, then one call per interval.</summary>
     private const int Burst = 10;
-    private const int SecondsForOne = 6;
+    private const int IntervalSeconds = 6;
 
     private readonly ConcurrentDictionary<HookId, TokenBucket> _rates = new();
 
@@ -50,7 +50,7 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
         }
         catch (OperationCanceledException)
         {
-            // The client is gone: nobody is left to answer.
+            // The client disconnected.
         }
     }
 
@@ -70,16 +70,16 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
             }, WireJson.Default.ServiceHookAnswerDto);
             return;
         }
-        if (!_rates.GetOrAdd(hook.Id, _ => new TokenBucket(Burst, 1.0 / SecondsForOne, manager.Time)).TryTake())
+        if (!_rates.GetOrAdd(hook.Id, _ => new TokenBucket(Burst, 1.0 / IntervalSeconds, manager.Time)).TryTake())
         {
-            http.Response.Headers.RetryAfter = SecondsForOne.ToString(CultureInfo.InvariantCulture);
+            http.Response.Headers.RetryAfter = IntervalSeconds.ToString(CultureInfo.InvariantCulture);
             throw new ApiException(StatusCodes.Status429TooManyRequests,
-                $"this webhook was called too often: the limit is {60 / SecondsForOne} calls per minute");
+                $"this webhook was called too often: the limit is {60 / IntervalSeconds} calls per minute");
         }
-        var answer = await new ImageUpdate(manager, context.Registries).RunAsync(
+        var result = await new ImageUpdate(manager, context.Registries).RunAsync(
             hook, Argument(http, "tag"), Argument(http, "image"), http.RequestAborted);
-        LogUpdated(hook.Id, answer.Service, answer.Image, answer.Changed);
-        await Respond.JsonAsync(http, answer, WireJson.Default.ServiceHookAnswerDto);
+        LogUpdated(hook.Id, result.Service, result.Image, result.Changed);
+        await Respond.JsonAsync(http, result, WireJson.Default.ServiceHookAnswerDto);
     }
 
     private static async Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext http)
@@ -95,12 +95,15 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
     private static ApiException TooLarge() =>
         new(StatusCodes.Status413PayloadTooLarge, $"the body is larger than the limit of {MostOfBody} bytes");
 
-    /// <summary>An empty one is a variable that was not set, and must not be taken for a call without it.</summary>
-    private static string Argument(HttpContext http, string name) =>
-        http.Argument(name) is { Length: > 0 } given ? given
-        : !http.Request.Query.ContainsKey(name) ? ""
-        : throw ApiException.Bad($"{name} is empty: is a variable unset? Omit {name}= to update the service to the "
-            + "current digest of its own tag");
+    /// <summary>An empty value comes from an unset variable, and must not be treated as an omitted argument.</summary>
+    private static string Argument(HttpContext http, string name)
+    {
+        var value = http.Argument(name);
+        if (value.Length == 0 && http.Request.Query.ContainsKey(name))
+            throw ApiException.Bad($"{name} is empty: is a variable unset? Omit {name}= to update the service to the "
+                + "current digest of its own tag");
+        return value;
+    }
 
     public static ApiException NotFound() => ApiException.Missing("page not found");
 

@@ -8,7 +8,7 @@ internal static class WebhookMapper
 {
     private const string SlackPayload = "slack";
 
-    /// <summary>A new hook, which begins with what happens from now on.</summary>
+    /// <summary>A new webhook receives only future events.</summary>
     public static Hook Read(HookSpecDto dto, HookId id, StateSnapshot state) => new()
     {
         Id = id,
@@ -27,10 +27,12 @@ internal static class WebhookMapper
     /// <exception cref="ApiException">the payload is unknown, or does not suit the URL</exception>
     public static HookTarget TargetOf(HookSpecDto dto)
     {
-        var target = dto.Url is not { } url ? HookTarget.Http
-            : url.StartsWith(Hook.PluginScheme, StringComparison.OrdinalIgnoreCase) ? HookTarget.Plugin
-            : NatsValidator.HasScheme(url) ? HookTarget.Nats
-            : HookTarget.Http;
+        var target = dto.Url switch
+        {
+            { } url when url.StartsWith(Hook.PluginScheme, StringComparison.OrdinalIgnoreCase) => HookTarget.Plugin,
+            { } url when NatsValidator.HasScheme(url) => HookTarget.Nats,
+            _ => HookTarget.Http,
+        };
         return dto.Payload switch
         {
             null or "" or "cloudevents" => target,
@@ -60,14 +62,12 @@ internal static class WebhookMapper
             Heartbeat = hook.Heartbeat is { } interval ? Wire.Nanoseconds(interval) : null,
         },
         Done = Text(hook.Progress.Done),
-        Problem = Waiting(hook.Progress).MaxBy(one => one.LastTry) is { } last
-            ? last.Status == 0 ? last.Error : $"{last.Error} ({last.Status})"
-            : null,
+        Problem = Pending(hook.Progress).MaxBy(delivery => delivery.LastTry) is { } last ? ErrorOf(last) : null,
     };
 
-    /// <summary>The newest first; before them those that still wait.</summary>
+    /// <summary>Pending deliveries first, then past ones, newest first.</summary>
     public static IReadOnlyList<HookDeliveryDto> WriteDeliveries(HookProgress progress) =>
-        [.. Waiting(progress).Concat(progress.Past.Reverse()).Select(Write)];
+        [.. Pending(progress).Concat(progress.Past.Reverse()).Select(Write)];
 
     public static ServiceHookDto Write(ServiceHook hook, StateSnapshot state) => new()
     {
@@ -101,28 +101,31 @@ internal static class WebhookMapper
         },
     };
 
-    private static ImmutableArray<HookDelivery> Waiting(HookProgress progress) =>
+    private static string ErrorOf(HookDelivery delivery) =>
+        delivery.Status == 0 ? delivery.Error : $"{delivery.Error} ({delivery.Status})";
+
+    private static ImmutableArray<HookDelivery> Pending(HookProgress progress) =>
         progress.Stuck is { } stuck ? [stuck, .. progress.Aside] : progress.Aside;
 
-    private static HookDeliveryDto Write(HookDelivery one) => new()
+    private static HookDeliveryDto Write(HookDelivery delivery) => new()
     {
-        Place = Text(one.Place),
-        Event = one.Event,
-        Subject = one.Name.Length > 0 ? one.Name : one.Subject,
-        State = one.Outcome switch
+        Place = Text(delivery.Place),
+        Event = delivery.Event,
+        Subject = delivery.Name.Length > 0 ? delivery.Name : delivery.Subject,
+        State = delivery.Outcome switch
         {
             HookOutcome.Waiting => "waiting",
             HookOutcome.Delivered => "delivered",
             HookOutcome.GivenUp => "given up",
         },
-        Tries = one.Tries,
-        LastTry = one.LastTry,
-        NextTry = one.NextTry,
-        Status = one.Status == 0 ? null : one.Status,
-        Error = Wire.OrNull(one.Error),
+        Tries = delivery.Tries,
+        LastTry = delivery.LastTry,
+        NextTry = delivery.NextTry,
+        Status = delivery.Status == 0 ? null : delivery.Status,
+        Error = Wire.OrNull(delivery.Error),
     };
 
-    /// <summary>What stands for all events of an entry ends with its number.</summary>
-    private static string Text(EventPlace place) =>
-        place == EventPlace.Behind(place.Index) ? $"{place.Index}" : $"{place}";
+    /// <summary>A cursor after all events of a Raft entry is written as just the entry's index.</summary>
+    private static string Text(EventPlace cursor) =>
+        cursor == EventPlace.Behind(cursor.Index) ? $"{cursor.Index}" : $"{cursor}";
 }

@@ -17,10 +17,10 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private static readonly TimeSpan MaxLockDelay = TimeSpan.FromMinutes(2);
 
     /// <summary>The lock of a process on another host becomes stale after 30 minutes.</summary>
-    private static readonly TimeSpan LockLimit = TimeSpan.FromMinutes(35);
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromMinutes(35);
 
-    /// <summary>While tasks are stopped, and for pruning, which the next backup repeats.</summary>
-    private static readonly TimeSpan ShortLockLimit = TimeSpan.FromSeconds(30);
+    /// <summary>The lock timeout while tasks are stopped, and for pruning, which the next backup repeats.</summary>
+    private static readonly TimeSpan ShortLockTimeout = TimeSpan.FromSeconds(30);
 
     private volatile ResticReport? _progress;
     private IReadOnlyList<VolumeSnapshots> _listings = [];
@@ -39,7 +39,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         await UpdateAsync(latest => latest with { Attempts = latest.Attempts + 1, Waiting = "" }, ct);
         try
         {
-            await FinishAsync(await OutwaitLocksAsync(run, ct), ct);
+            await FinishAsync(await RetryWhileLockedAsync(run, ct), ct);
         }
         catch (BackupRunException e)
         {
@@ -63,9 +63,9 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
             ? Clean($"node {node.Description.Hostname}: {message}")
             : "the node was removed";
 
-    private async Task<ResticResult> OutwaitLocksAsync(BackupRun run, CancellationToken ct)
+    private async Task<ResticResult> RetryWhileLockedAsync(BackupRun run, CancellationToken ct)
     {
-        var limit = phase == BackupPhase.Pruning || run.StoppedAt is not null ? ShortLockLimit : LockLimit;
+        var limit = phase == BackupPhase.Pruning || run.StoppedAt is not null ? ShortLockTimeout : LockTimeout;
         var start = context.Time.GetTimestamp();
         for (var delay = TimeSpan.FromSeconds(1); ; delay = delay * 2 < MaxLockDelay ? delay * 2 : MaxLockDelay)
         {
@@ -79,10 +79,10 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
 
     private async Task<ResticResult> ExecuteAsync(BackupRun run, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var attempt = new BackupStep(context, context.Store.Current, run, report => _progress = report);
         _listings = attempt.Listings;
-        var step = attempt.RunAsync(life.Token);
+        var step = attempt.RunAsync(lifetime.Token);
         try
         {
             while (await Task.WhenAny(step, Task.Delay(ProgressInterval, context.Time, CancellationToken.None)) != step)
@@ -95,7 +95,7 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await ((Task)step).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -109,14 +109,19 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
     private Task FinishAsync(ResticResult result, CancellationToken ct) => WriteAsync(
         (state, run) => new RunTransitions(state, run, context.Time.GetUtcNow()).After(result, _listings), ct);
 
-    private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) =>
-        WriteAsync((_, run) => change(run) is var next && next == run ? [] : [Change.Update(next)], ct);
+    private Task UpdateAsync(Func<BackupRun, BackupRun> change, CancellationToken ct) => WriteAsync((_, run) =>
+    {
+        var next = change(run);
+        return next == run ? [] : [Change.Update(next)];
+    }, ct);
 
     private async Task WriteAsync(Func<StateSnapshot, BackupRun, ImmutableArray<Change>> decide, CancellationToken ct)
     {
-        while (context.Store.Current is var state && Find(state) is { } run
-            && decide(state, run) is { IsEmpty: false } changes)
+        while (true)
         {
+            var state = context.Store.Current;
+            if (Find(state) is not { } run || decide(state, run) is not { IsEmpty: false } changes)
+                return;
             var transaction = Transaction.Of(changes.AsSpan()) with { At = context.Time.GetUtcNow() };
             if ((await context.Proposer.ProposeAsync(transaction, ct)).Accepted)
                 return;

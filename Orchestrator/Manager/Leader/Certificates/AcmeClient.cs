@@ -8,14 +8,14 @@ namespace Orchestrator.Manager.Leader.Certificates;
 /// <summary>The steps of RFC 8555 for one host and HTTP-01. All throw <see cref="AcmeException"/>.</summary>
 internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, ECDsa accountKey, TimeProvider time)
 {
-    /// <summary>A server error is usually unrelated to <c>replaces</c>, which exempts from rate limits.</summary>
-    private const int FailuresBeforePlainOrder = 3;
+    /// <summary>Keeps <c>replaces</c> after server errors: it is rarely their cause, and avoids rate limits.</summary>
+    private const int MaxReplaceFailures = 3;
 
     private static readonly TimeSpan FirstPoll = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan SlowestPoll = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MaxPoll = TimeSpan.FromSeconds(3);
 
     /// <summary>Limits the Retry-After of a poll. Some CAs send a day for work that takes seconds.</summary>
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxRetryAfter = TimeSpan.FromMinutes(1);
 
     private TimeSpan _poll = FirstPoll;
     private string _accountUrl = "";
@@ -23,10 +23,13 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
     public bool HasRenewalInfo => directory["renewalInfo"].Text.Length > 0;
 
     public static async Task<AcmeJson> ReadDirectoryAsync(
-        AcmeConnection connection, string url, CancellationToken ct) =>
-        (await connection.GetAsync(url, ct)).Json is var directory && directory["newOrder"].Text.Length > 0
+        AcmeConnection connection, string url, CancellationToken ct)
+    {
+        var directory = (await connection.GetAsync(url, ct)).Json;
+        return directory["newOrder"].Text.Length > 0
             ? directory
             : throw new AcmeException("the directory URL does not lead to an ACME directory") { IsTransient = true };
+    }
 
     /// <summary>Registers the key unless the account has a URL.</summary>
     /// <returns>the account as the CA has it</returns>
@@ -75,7 +78,7 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
             return LocationOf(await PostAsync(directory["newOrder"].Text, request, ct));
         }
         catch (AcmeException e) when (replaces is not null && e is { Status: >= 400, IsRateLimit: false }
-            && (e.Status < 500 || failures >= FailuresBeforePlainOrder))
+            && (e.Status < 500 || failures >= MaxReplaceFailures))
         {
             // The CA may count a failed order as the replacement, or not know the certificate.
             return await CreateOrderAsync(host, null, failures, ct);
@@ -110,19 +113,25 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
                 case "":
                     throw NoStatus("order");
                 default:
-                    // A failed authorization has the more useful error.
-                    foreach (var url in response.Json["authorizations"].Items)
-                        if ((await PostAsync(url.Text, null, ct)).Json is var found
-                            && (found["status"].Text == "invalid" || HasFailed(ChallengeOf(found))))
-                            throw ValidationFailure(found);
-                    throw new AcmeException(
-                        $"the CA invalidated the order: {AcmeResponse.Describe(response.Json["error"])}");
+                    throw await FailureOfAsync(response.Json, ct);
             }
         }
     }
 
     public Task<AcmeResponse> ReadRenewalInfoAsync(string certificateId, CancellationToken ct) =>
         connection.GetAsync($"{directory["renewalInfo"].Text.TrimEnd('/')}/{certificateId}", ct);
+
+    /// <summary>Prefers the error of a failed authorization, which is more useful than the order's.</summary>
+    private async Task<AcmeException> FailureOfAsync(AcmeJson order, CancellationToken ct)
+    {
+        foreach (var url in order["authorizations"].Items)
+        {
+            var authorization = (await PostAsync(url.Text, null, ct)).Json;
+            if (authorization["status"].Text == "invalid" || HasFailed(ChallengeOf(authorization)))
+                return ValidationFailure(authorization);
+        }
+        return new AcmeException($"the CA invalidated the order: {AcmeResponse.Describe(order["error"])}");
+    }
 
     private async Task<string> DownloadAsync(string url, CancellationToken ct)
     {
@@ -214,8 +223,10 @@ internal sealed class AcmeClient(AcmeConnection connection, AcmeJson directory, 
 
     private Task WaitAsync(TimeSpan? retryAfter, CancellationToken ct)
     {
-        var wait = retryAfter > LongestWait ? LongestWait : retryAfter > _poll ? retryAfter.Value : _poll;
-        _poll = _poll * 2 < SlowestPoll ? _poll * 2 : SlowestPoll;
+        var wait = retryAfter > _poll ? retryAfter.Value : _poll;
+        if (wait > MaxRetryAfter)
+            wait = MaxRetryAfter;
+        _poll = _poll * 2 < MaxPoll ? _poll * 2 : MaxPoll;
         return Task.Delay(wait, time, ct);
     }
 

@@ -9,13 +9,12 @@ using Orchestrator.Manager.Leader.Certificates.Lego;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>The work for one host that needs the network. It stores each step, so it may be cancelled anywhere.
-/// </summary>
+/// <summary>Runs the ACME operations for one host. It stores each step, so it can be cancelled at any point.</summary>
 /// <param name="registration">shared by all hosts: an account is registered once</param>
 internal sealed partial class AcmeWork(
     CertificateContext context, AcmeSettings settings, AcmeAccount account, SemaphoreSlim registration, ILogger logger)
 {
-    /// <summary>How long a failing self-check delays an order. NAT or split DNS can make it fail for good.</summary>
+    /// <summary>How long a failing self-check delays an order. With NAT or split DNS, it may never succeed.</summary>
     public static readonly TimeSpan SelfCheckPatience = TimeSpan.FromSeconds(20);
 
     private const int MaxChainLength = 24 * 1024;
@@ -56,7 +55,7 @@ internal sealed partial class AcmeWork(
             LogUnexpected(logger, row.Host, e);
             error = new($"unexpected {e.GetType().Name}: see the leader's log") { IsTransient = true };
         }
-        // The client cannot tell a cancelled job from a timeout, and the former is not a failure.
+        // The ACME client reports a cancellation as a timeout, but a cancelled job is not a failure.
         ct.ThrowIfCancellationRequested();
         // The CA has lost the account. The next attempt registers the key again.
         if (error.Type == "accountDoesNotExist" && StoredAccount is { } stored)
@@ -98,6 +97,7 @@ internal sealed partial class AcmeWork(
         context.Store.Current.All(StoredKinds.AcmeAccounts).GetValueOrDefault(account.Key) is { } stored
         && stored.Thumbprint == account.Thumbprint ? stored : null;
 
+    /// <summary>Resumes the stored order, or starts a new one: by lego for DNS-01, otherwise by HTTP-01.</summary>
     private async Task AttemptAsync(DomainCertificate row, CancellationToken ct)
     {
         if (CertificateSources.AcmeRefusal(settings, row.Host, row.Namespace) is { } refusal)
@@ -118,7 +118,9 @@ internal sealed partial class AcmeWork(
             using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
             if (settings.DnsDomainOf(row.Host) is { } domain)
             {
-                await StoreAsync(key.ExportPkcs8PrivateKeyPem(), await OrderByDnsAsync(row.Host, domain, key, ct));
+                await StoreAsync(
+                    client, row, null, key.ExportPkcs8PrivateKeyPem(),
+                    await OrderByDnsAsync(row.Host, domain, key, ct), ct);
                 return;
             }
             order = new AcmeOrder
@@ -131,21 +133,20 @@ internal sealed partial class AcmeWork(
             if (!await UpdateAsync(row.Host, stored => stored.Order is null ? stored with { Order = order } : null, ct))
                 return;
         }
-        await StoreAsync(order.PrivateKey, await client.CompleteAsync(row.Host, order, ct));
+        await StoreAsync(client, row, order, order.PrivateKey, await client.CompleteAsync(row.Host, order, ct), ct);
+    }
 
-        Task StoreAsync(string key, string chain)
-        {
-            var issued = Read(row.Host, key, chain) with
-            {
-                RenewalCheckAt = client.HasRenewalInfo ? context.Now : null,
-            };
-            // Meanwhile, a request to renew may have dropped the order, or another namespace may have taken the host.
-            return UpdateAsync(row.Host, stored =>
-                (stored.Order == order || (stored.Order is null && stored.Current == row.Current))
-                && CertificateSources.DnsRefusal(settings, row.Host, stored.Namespace) is null
-                    ? CertificateRows.Issued(stored, issued)
-                    : null, ct);
-        }
+    /// <param name="order">null for DNS-01</param>
+    private Task<bool> StoreAsync(
+        AcmeClient client, DomainCertificate row, AcmeOrder? order, string key, string chain, CancellationToken ct)
+    {
+        var issued = Read(row.Host, key, chain) with { RenewalCheckAt = client.HasRenewalInfo ? context.Now : null };
+        // Meanwhile, a request to renew may have dropped the order, or another namespace may have taken the host.
+        return UpdateAsync(row.Host, stored =>
+            (stored.Order == order || (stored.Order is null && stored.Current == row.Current))
+            && CertificateSources.DnsRefusal(settings, row.Host, stored.Namespace) is null
+                ? CertificateRows.Issued(stored, issued)
+                : null, ct);
     }
 
     private Task<string> OrderByDnsAsync(string host, DnsDomain domain, ECDsa key, CancellationToken ct)
@@ -205,7 +206,7 @@ internal sealed partial class AcmeWork(
         if (leaf.NotAfter <= now)
             throw new AcmeException("the CA sent an expired certificate: check the leader's clock");
         var issued = leaf.ToIssued(CertificateSource.Acme, issuers, key);
-        // A short certificate that is backdated would otherwise be due at once.
+        // A short-lived, backdated certificate would otherwise be due for renewal at once.
         var halfway = now + (leaf.NotAfter - now) / 2;
         return issued with
         {
@@ -228,7 +229,7 @@ internal sealed partial class AcmeWork(
                 .OfType<IPAddress>(),
         ], ct);
 
-    /// <param name="change">returns null if the row has moved on</param>
+    /// <param name="change">returns null if the change no longer applies</param>
     /// <returns>whether the change was stored</returns>
     private async Task<bool> UpdateAsync(
         string host, Func<DomainCertificate, DomainCertificate?> change, CancellationToken ct)

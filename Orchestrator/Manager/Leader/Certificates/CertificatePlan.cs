@@ -3,10 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>What the leader has to do about certificates in one state at one time. Pure.</summary>
+/// <summary>
+/// Compares the stored certificate records with the hosts that services need. An outdated record is updated, a
+/// current one gets its due work (sign, order or check), and an unused one is kept for a time. Pure.
+/// </summary>
 internal sealed class CertificatePlan
 {
-    /// <summary>For each namespace. Let's Encrypt allows the whole account 300 orders in the same time.</summary>
+    /// <summary>Per namespace and attempt window. Let's Encrypt allows an account 300 orders in that time.</summary>
     public const int MaxAttempts = 100;
 
     public const int MaxAttemptsAtOtherCa = 1000;
@@ -27,7 +30,6 @@ internal sealed class CertificatePlan
     private readonly Dictionary<string, int> _attempts = new(StringComparer.Ordinal);
     private readonly List<DomainCertificate> _orders = [];
 
-    /// <param name="demands">of this state</param>
     public CertificatePlan(
         StateSnapshot state, SortedDictionary<string, CertificateDemand> demands, DateTimeOffset now)
     {
@@ -71,7 +73,7 @@ internal sealed class CertificatePlan
     /// <summary>Rows in backoff that may retry as soon as their domain reaches the gateway.</summary>
     public List<DomainCertificate> Unreachable { get; } = [];
 
-    /// <summary>When the same state has another plan; null for never.</summary>
+    /// <summary>When the plan changes even without a state change; null for never.</summary>
     public DateTimeOffset? DueAt { get; private set; }
 
     private void AddWork(DomainCertificate row)
@@ -113,8 +115,9 @@ internal sealed class CertificatePlan
             WakeAt(failure.RetryAt);
             if (!failure.IsUnreachable)
                 return;
-            if (row.Attempts.Length >= MaxAttemptsPerHour
-                && row.Attempts[^MaxAttemptsPerHour].AddHours(1) is var allowedAt && allowedAt > _now)
+            DateTimeOffset? allowedAt =
+                row.Attempts.Length >= MaxAttemptsPerHour ? row.Attempts[^MaxAttemptsPerHour].AddHours(1) : null;
+            if (allowedAt > _now)
                 WakeAt(allowedAt);
             else
                 Unreachable.Add(row);
@@ -128,7 +131,8 @@ internal sealed class CertificatePlan
             return;
         }
         WakeAt(_now + TimeSpan.FromMinutes(1));
-        if (CertificateRows.AtLimit(row, limit, _now) is var next && next != row)
+        var next = CertificateRows.AtLimit(row, limit, _now);
+        if (next != row)
             Update(next);
     }
 
@@ -138,17 +142,18 @@ internal sealed class CertificatePlan
     private void Retire(IEnumerable<DomainCertificate> rows, bool hasNamespace)
     {
         var kept = 0;
-        // Ordered certificates are the hardest to replace.
+        // ACME certificates are the hardest to replace, so they are kept first.
         foreach (var old in rows.OrderByDescending(row => row.Current?.Source == CertificateSource.Acme)
             .ThenByDescending(row => row.Current?.NotAfter))
         {
             var next = CertificateRows.Unused(old);
             if (!hasNamespace && next.Spare is { } spare)
                 next = next with { Current = spare, Spare = null };
-            var end = hasNamespace ? EndOf(next, hasRoom: kept < MaxUnused)
-                // A namespace that is created again would otherwise run into the CA's limit for duplicates.
-                : kept < MaxUnused && next.Current is { Source: CertificateSource.Acme } ordered ? ordered.NotAfter
-                : null;
+            DateTimeOffset? end = null;
+            if (hasNamespace)
+                end = EndOf(next, hasRoom: kept < MaxUnused);
+            else if (kept < MaxUnused && next.Current is { Source: CertificateSource.Acme } ordered)
+                end = ordered.NotAfter; // a recreated namespace would otherwise hit the CA's limit for duplicates
             if (!(end > _now))
             {
                 Changes.Add(Change.Delete(old));
@@ -165,12 +170,13 @@ internal sealed class CertificatePlan
     private static DateTimeOffset? EndOf(DomainCertificate row, bool hasRoom)
     {
         var expiry = row.Current?.NotAfter;
+        // A private CA may issue certificates that last until the year 9999.
+        var keptUntil = expiry < DateTimeOffset.MaxValue - KeptAfterExpiry ? expiry + KeptAfterExpiry : expiry;
         // A row with recent attempts stays, or removing services would reset the namespace's limit.
         DateTimeOffset?[] ends =
         [
             row.Attempts.IsEmpty ? null : row.Attempts[^1] + CertificateRows.AttemptWindow,
-            // A private CA may issue certificates that last until the year 9999.
-            !hasRoom ? null : expiry < DateTimeOffset.MaxValue - KeptAfterExpiry ? expiry + KeptAfterExpiry : expiry,
+            hasRoom ? keptUntil : null,
             hasRoom ? row.Failure?.RetryAt : null,
         ];
         return ends.Max();

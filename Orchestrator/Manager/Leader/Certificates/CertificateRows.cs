@@ -2,7 +2,10 @@ using Orchestrator.Control.Certificates;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>The transitions of one <see cref="DomainCertificate"/>. An unchanged row compares as equal. Pure.</summary>
+/// <summary>
+/// The state transitions of one <see cref="DomainCertificate"/>. An unchanged row compares as equal. The spare is an
+/// ACME certificate that is kept while the host uses another source. Pure.
+/// </summary>
 internal static class CertificateRows
 {
     private const int MaxOrderFailures = 3;
@@ -13,20 +16,20 @@ internal static class CertificateRows
     /// <summary>At most four attempts in the first hour: Let's Encrypt allows five failed validations.</summary>
     private static readonly int[] BackoffMinutes = [1, 4, 15, 60, 240, 720, 1440];
 
-    private static readonly TimeSpan ShortestCappedBackoff = TimeSpan.FromMinutes(15);
-    private static readonly TimeSpan LongestCappedBackoff = TimeSpan.FromHours(1);
-    private static readonly TimeSpan LongestRateLimit = TimeSpan.FromDays(8);
+    private static readonly TimeSpan MinCappedBackoff = TimeSpan.FromMinutes(15);
+    private static readonly TimeSpan MaxCappedBackoff = TimeSpan.FromHours(1);
+    private static readonly TimeSpan MaxRateLimit = TimeSpan.FromDays(8);
 
     /// <summary>After this, a domain counts as abandoned. CAs block names that keep failing every hour.</summary>
     private static readonly TimeSpan UrgentAfterExpiry = TimeSpan.FromDays(30);
 
-    /// <summary>Follows what the services want, as far as that needs no new certificate.</summary>
+    /// <summary>Reconciles the row with the services' demand, except for steps that need a new certificate.</summary>
     public static DomainCertificate Following(
         DomainCertificate row, CertificateDemand demand, AcmeSettings settings, DateTimeOffset now)
     {
         if (row.Namespace != demand.Namespace)
             row = Unused(row) with { Namespace = demand.Namespace, Failure = null, Attempts = [] };
-        // An ordered certificate outlives its service, and would otherwise pass to any namespace that takes the host.
+        // An ACME certificate outlives its service, and would otherwise pass to any namespace that takes the host.
         if (CertificateSources.DnsRefusal(settings, row.Host, row.Namespace) is not null)
             row = row with
             {
@@ -46,20 +49,23 @@ internal static class CertificateRows
             };
         if (demand.Own is { } own)
             return own.Certificate is null ? Blocked(row, own.Problem!, now) : Issued(row, own.Certificate);
-        if (demand.Source != CertificateSource.Acme)
-            return row;
+        return demand.Source == CertificateSource.Acme ? ReconcileAcme(row, settings, now) : row;
+    }
+
+    private static DomainCertificate ReconcileAcme(DomainCertificate row, AcmeSettings settings, DateTimeOffset now)
+    {
         if (row.Spare is { } spare)
             row = row with { Current = spare.NotAfter > now ? spare : row.Current, Spare = null };
         if (row.Order is { } order && order.DirectoryUrl != settings.DirectoryUrl)
             row = row with { Order = null };
         if (CertificateSources.AcmeRefusal(settings, row.Host, row.Namespace) is { } refusal)
             return Blocked(row, refusal, now);
-        return !NeedsOrder(row, settings, now) ? row with { Failure = null }
-            : CertificateSources.StagingRefusal(settings, row, now) is { } kept ? Blocked(row, kept, now)
-            : row;
+        if (!NeedsOrder(row, settings, now))
+            return row with { Failure = null };
+        return CertificateSources.StagingRefusal(settings, row, now) is { } reason ? Blocked(row, reason, now) : row;
     }
 
-    /// <summary>The copy of a user's key is not kept.</summary>
+    /// <summary>Marks the row as unused, and drops the copy of a user's key.</summary>
     public static DomainCertificate Unused(DomainCertificate row) =>
         (row.Current?.Source == CertificateSource.Secret ? row with { Current = row.Spare, Spare = null } : row) with
         {
@@ -79,10 +85,7 @@ internal static class CertificateRows
     public static DomainCertificate Issued(DomainCertificate row, IssuedCertificate certificate) => row with
     {
         Current = certificate,
-        Spare = certificate.Source == CertificateSource.Acme ? null
-            : row.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
-                ? row.Current
-            : row.Spare,
+        Spare = certificate.Source == CertificateSource.Acme ? null : SpareOf(row),
         Order = null,
         Failure = null,
         IsRenewalRequested = false,
@@ -101,13 +104,13 @@ internal static class CertificateRows
         var count = (row.Failure?.SettingsVersion == settings.Meta.Version ? row.Failure.Count : 0) + 1;
         var retryAfter = error.RetryAfter ?? TimeSpan.Zero;
         var delay = TimeSpan.FromMinutes(BackoffMinutes[Math.Min(count, BackoffMinutes.Length) - 1]);
-        delay = Max(delay, Min(retryAfter, LongestCappedBackoff));
+        delay = Max(delay, Min(retryAfter, MaxCappedBackoff));
         if (error is { IsTransient: true, IsRateLimit: false })
-            delay = Min(delay, LongestCappedBackoff);
+            delay = Min(delay, MaxCappedBackoff);
         // A certificate that is about to expire gets several more attempts.
         if (row.Current?.NotAfter - now is { } left && left > -UrgentAfterExpiry)
-            delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, ShortestCappedBackoff) : LongestCappedBackoff);
-        var demanded = error.IsRateLimit ? Min(retryAfter, LongestRateLimit) : TimeSpan.Zero;
+            delay = Min(delay, left > TimeSpan.Zero ? Max(left / 4, MinCappedBackoff) : MaxCappedBackoff);
+        var demanded = error.IsRateLimit ? Min(retryAfter, MaxRateLimit) : TimeSpan.Zero;
         return row with
         {
             Order = error.IsTransient && row.Order is { Failures: < MaxOrderFailures - 1 } order
@@ -143,7 +146,12 @@ internal static class CertificateRows
     public static DomainCertificate Blocked(DomainCertificate row, string error, DateTimeOffset now) =>
         row.Failure?.Error == error ? row : row with { Failure = new CertificateFailure { Error = error, At = now } };
 
-    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    private static IssuedCertificate? SpareOf(DomainCertificate row) =>
+        row.Current is { Source: CertificateSource.Acme, Origin: not AcmeSettings.LetsEncryptStaging }
+            ? row.Current
+            : row.Spare;
 
-    private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
+    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -16,7 +16,7 @@ internal sealed class VolumeMoveLoop(
 {
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>While tasks are down, each delay counts.</summary>
+    /// <summary>Polls quickly while tasks are stopped, because any delay adds downtime.</summary>
     private static readonly TimeSpan DowntimeInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The records of finished moves expire without a change of the state.</summary>
@@ -58,7 +58,7 @@ internal sealed class VolumeMoveLoop(
         return new(moves.Count > 0 ? ExpiryInterval : null, Inputs.IsAffectedBy);
     }
 
-    /// <summary>Its wait for a node ends without a change of the state.</summary>
+    /// <summary>A drain's wait for a node can end without a state change, so it needs polling.</summary>
     private static bool HasWaitingDrain(StateSnapshot state) => state.Level >= Formats.Pods
         && state.VolumesByNode.Keys.Any(
             id => state.Node(new(id)) is { } node && DrainMoves.Remaining(state, node).Any());
@@ -83,13 +83,15 @@ internal sealed class VolumeMoveLoop(
             hasActed |= await StepAsync(id, ct);
         if (store.Current is { Level: >= Formats.Pods, Volumes.IsEmpty: false } state)
             foreach (var id in state.VolumesByNode.Keys)
-                if (store.Current is var current && current.Node(new(id)) is { } node
-                    && Draining.MoveRequestOf(node) is not null
-                    && DrainMoves.Next(current, node, ids.Next(), clock.GetUtcNow()) is { IsEmpty: false } changes)
-                {
-                    await Loop.TryProposeAsync(proposer, changes, ct);
-                    hasActed = true;
-                }
+            {
+                var current = store.Current;
+                if (current.Node(new(id)) is not { } node || Draining.MoveRequestOf(node) is null)
+                    continue;
+                if (DrainMoves.Next(current, node, ids.Next(), clock.GetUtcNow()) is not { IsEmpty: false } changes)
+                    continue;
+                await Loop.TryProposeAsync(proposer, changes, ct);
+                hasActed = true;
+            }
         return hasActed;
     }
 

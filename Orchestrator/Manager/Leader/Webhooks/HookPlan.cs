@@ -47,12 +47,12 @@ internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
     public static HookProbing Resuming(HookProgress stored) =>
         new() { IsThrottled = stored.Stuck?.Status is 429 or 503 };
 
-    public HookProbing After(HookSend send, HookAnswer answer, DateTimeOffset now) => send.Reason switch
+    public HookProbing After(HookSend send, HookAnswer result, DateTimeOffset now) => send.Reason switch
     {
-        HookReason.Next or HookReason.Probe when answer.IsTaken => default,
+        HookReason.Next or HookReason.Probe when result.IsTaken => default,
         // Without a probe to send, the stuck event itself is retried on the probes' schedule.
-        HookReason.Next when answer.IsOutage => Failed(now) with { IsThrottled = answer.Pause > TimeSpan.Zero },
-        HookReason.Next => this with { FollowsRejection = true, IsThrottled = answer.Pause > TimeSpan.Zero },
+        HookReason.Next when result.IsOutage => Failed(now) with { IsThrottled = result.Pause > TimeSpan.Zero },
+        HookReason.Next => this with { FollowsRejection = true, IsThrottled = result.Pause > TimeSpan.Zero },
         HookReason.Probe => Failed(now),
         HookReason.Aside or HookReason.Again => this with { FollowsRejection = false },
     };
@@ -88,8 +88,8 @@ internal sealed record HookAnswer(int Status, string Error)
 /// that is rejected repeatedly while others are accepted is set aside, and blocks only its own object. Pure.
 /// </summary>
 /// <param name="log">the retained events</param>
-/// <param name="fits">the webhook's event filter</param>
-internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
+/// <param name="matches">the webhook's event filter</param>
+internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
 {
     /// <summary>Deliveries kept in the history, per outcome.</summary>
     private const int MaxHistory = 20;
@@ -122,23 +122,24 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
 
     private static readonly TimeSpan MaxUnwrittenAge = TimeSpan.FromHours(1);
 
+    /// <summary>Picks, in this order: a redelivery, the next event or a probe, and an event set aside.</summary>
     public HookStep Next(HookProgress progress, HookProbing probing, DateTimeOffset now)
     {
-        foreach (var place in progress.Again)
-            if (log.Find(place) is { } requested)
+        foreach (var cursor in progress.Again)
+            if (log.Find(cursor) is { } requested)
                 return Send(progress, HookReason.Again, requested);
             else
-                progress = progress with { Again = progress.Again.Remove(place) };
+                progress = progress with { Again = progress.Again.Remove(cursor) };
         var isStuck = progress.Stuck?.NextTry > now;
         if (!isStuck)
         {
             if (log.Forgotten.IsBehind(progress.Done))
                 return Send(progress, HookReason.Next, Gap());
-            foreach (var one in log.Behind(progress.Done))
-                if (Waits(progress.Aside, one) || !fits(one))
-                    progress = progress with { Done = one.Place };
+            foreach (var item in log.Behind(progress.Done))
+                if (IsBlocked(progress.Aside, item) || !matches(item))
+                    progress = progress with { Done = item.Place };
                 else
-                    return Send(progress, HookReason.Next, one);
+                    return Send(progress, HookReason.Next, item);
             progress = progress with { Stuck = null };
         }
         else if (probing.NextTry <= now && ProbeOf(progress, probing.Tries) is { } other)
@@ -148,41 +149,44 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
             if (!probing.IsThrottled)
                 return Send(progress, HookReason.Next, log.Find(progress.Stuck!.Place)!);
         }
-        // Events that were set aside come last: each may take a full response timeout.
-        while (progress.Aside.FirstOrDefault(one => one.NextTry <= now) is { } due)
+        return NextAside(progress, isStuck && probing.NextTry > now ? probing.NextTry : null, now);
+    }
+
+    /// <summary>Events that were set aside come last, because each may take a full response timeout.</summary>
+    private HookStep NextAside(HookProgress progress, DateTimeOffset? probesAt, DateTimeOffset now)
+    {
+        while (progress.Aside.FirstOrDefault(item => item.NextTry <= now) is { } due)
             if (log.Find(due.Place) is { } waiting)
                 return Send(progress, HookReason.Aside, waiting);
             else
-                progress = Ended(Released(progress, due, now), due with
+                progress = AddToHistory(Released(progress, due, now), due with
                 {
                     Outcome = HookOutcome.GivenUp, NextTry = null,
                     Error = $"the event is no longer retained; {due.Error}",
                 });
-        var probesAt = isStuck && probing.NextTry > now ? probing.NextTry : (DateTimeOffset?)null;
         return new HookStep(progress, null, WakeAt(progress, probesAt));
     }
 
     /// <param name="chance">a random number in [0, 1)</param>
     public HookProgress After(
-        HookProgress progress, HookSend send, HookAnswer answer, DateTimeOffset now, double chance)
+        HookProgress progress, HookSend send, HookAnswer result, DateTimeOffset now, double chance)
     {
-        var place = send.Event.Place;
-        var before = send.Reason == HookReason.Aside
-            ? progress.Aside.First(one => one.Place == place)
-            : IsSame(progress.Stuck, send.Event) ? progress.Stuck : null;
+        var cursor = send.Event.Place;
+        var stuck = IsSame(progress.Stuck, send.Event) ? progress.Stuck : null;
+        var before = send.Reason == HookReason.Aside ? progress.Aside.First(item => item.Place == cursor) : stuck;
         var isCrowded = send.Reason == HookReason.Aside && progress.Aside.Length >= ManyAside;
-        var tried = Tried(before, send, answer, now, isCrowded ? ShortRetryPeriod : RetryPeriod, chance);
+        var tried = RecordAttempt(before, send, result, now, isCrowded ? ShortRetryPeriod : RetryPeriod, chance);
         var isOver = tried.Outcome != HookOutcome.Waiting;
         return send.Reason switch
         {
-            HookReason.Again => Ended(progress with { Again = progress.Again.Remove(place) }, tried),
+            HookReason.Again => AddToHistory(progress with { Again = progress.Again.Remove(cursor) }, tried),
             HookReason.Aside => isOver
-                ? Ended(Released(progress, before!, now), tried)
+                ? AddToHistory(Released(progress, before!, now), tried)
                 : progress with { Aside = progress.Aside.Replace(before!, tried) },
-            HookReason.Probe when !answer.IsTaken => progress,
-            HookReason.Probe => Ended(Overtaken(progress, place, now), tried),
+            HookReason.Probe when !result.IsTaken => progress,
+            HookReason.Probe => AddToHistory(SetAside(progress, cursor, now), tried),
             HookReason.Next => isOver
-                ? Ended(progress with { Done = place, Stuck = null }, tried)
+                ? AddToHistory(progress with { Done = cursor, Stuck = null }, tried)
                 : progress with { Stuck = tried },
         };
     }
@@ -193,11 +197,11 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
     public bool IsFarBehind(HookProgress written) => log.FirstBehind(written.Done) is { } first
         && (log.CountBehind(written.Done) > MaxUnwritten || log.NewestAt - first.At > MaxUnwrittenAge);
 
-    private static HookStep Send(HookProgress progress, HookReason reason, ClusterEvent one) =>
-        new(progress, new HookSend(reason, one), null);
+    private static HookStep Send(HookProgress progress, HookReason reason, ClusterEvent item) =>
+        new(progress, new HookSend(reason, item), null);
 
     private static DateTimeOffset? WakeAt(HookProgress progress, DateTimeOffset? probe) =>
-        progress.Aside.Select(one => one.NextTry).Append(progress.Stuck?.NextTry).Append(probe).Min();
+        progress.Aside.Select(item => item.NextTry).Append(progress.Stuck?.NextTry).Append(probe).Min();
 
     /// <summary>A placeholder for the events that are no longer retained.</summary>
     private ClusterEvent Gap() => new()
@@ -206,14 +210,14 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
         Subject = "swarmnet",
     };
 
-    private static bool IsGap(ClusterEvent one) => one.Type == EventMapper.Daemon;
+    private static bool IsGap(ClusterEvent item) => item.Type == EventMapper.Daemon;
 
     /// <summary>A gap is matched by name, because its cursor advances while it waits.</summary>
-    private static bool IsSame(HookDelivery? before, ClusterEvent one) => before is not null
-        && (IsGap(one) ? before.Event == NameOf(one) : before.Place == one.Place);
+    private static bool IsSame(HookDelivery? before, ClusterEvent item) => before is not null
+        && (IsGap(item) ? before.Event == NameOf(item) : before.Place == item.Place);
 
-    private static bool Waits(ImmutableArray<HookDelivery> aside, ClusterEvent one) =>
-        aside.Any(first => first.Subject == one.Subject);
+    private static bool IsBlocked(ImmutableArray<HookDelivery> aside, ClusterEvent item) =>
+        aside.Any(first => first.Subject == item.Subject);
 
     /// <summary>
     /// Picks the first event of another object. A receiver may reject all events of one type, and those come in bursts.
@@ -226,36 +230,38 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
         if (progress.Stuck is not { } stuck || stuck.Tries < needed || progress.Aside.Length >= MaxAside
             || log.Find(stuck.Place) is null)
             return null;
-        var known = progress.Aside.Select(one => one.Subject).Append(stuck.Subject).ToHashSet(StringComparer.Ordinal);
+        var known = progress.Aside.Select(item => item.Subject).Append(stuck.Subject).ToHashSet(StringComparer.Ordinal);
         var others = new List<ClusterEvent>();
-        foreach (var one in log.Behind(stuck.Place))
-            if (!known.Contains(one.Subject) && fits(one))
+        foreach (var item in log.Behind(stuck.Place))
+            if (!known.Contains(item.Subject) && matches(item))
             {
-                known.Add(one.Subject);
-                others.Add(one);
+                known.Add(item.Subject);
+                others.Add(item);
             }
-        var (turn, half) = Math.DivRem(tries, 2);
-        return others.Count == 0 ? null
-            : half == 0 ? others[turn % others.Count]
-            : others.FindLast(one => NameOf(one) != stuck.Event) ?? others[^1];
+        if (others.Count == 0)
+            return null;
+        var (round, parity) = Math.DivRem(tries, 2);
+        return parity == 0
+            ? others[round % others.Count]
+            : others.FindLast(item => NameOf(item) != stuck.Event) ?? others[^1];
     }
 
     /// <summary>
     /// After a successful probe, sets aside the stuck event and the events that the probe skipped. If the limit is
     /// reached, the cursor stops there, and the probe's event is later sent again in order.
     /// </summary>
-    private HookProgress Overtaken(HookProgress progress, EventPlace taken, DateTimeOffset now)
+    private HookProgress SetAside(HookProgress progress, EventPlace taken, DateTimeOffset now)
     {
         var (aside, done) = (progress.Aside.Add(progress.Stuck!), progress.Stuck!.Place);
-        foreach (var one in log.Behind(done).TakeWhile(one => !one.Place.IsBehind(taken)))
+        foreach (var item in log.Behind(done).TakeWhile(item => !item.Place.IsBehind(taken)))
         {
-            if (one.Place != taken && fits(one) && !Waits(aside, one))
+            if (item.Place != taken && matches(item) && !IsBlocked(aside, item))
             {
                 if (aside.Length == MaxAside)
                     break;
-                aside = aside.Add(Due(one, now));
+                aside = aside.Add(Due(item, now));
             }
-            done = one.Place;
+            done = item.Place;
         }
         return progress with { Done = done, Stuck = null, Aside = aside };
     }
@@ -263,8 +269,8 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
     /// <summary>Advances an object that was set aside to its next event, or removes it if none is left.</summary>
     private HookProgress Released(HookProgress progress, HookDelivery first, DateTimeOffset now)
     {
-        var next = log.Behind(first.Place).TakeWhile(one => !one.Place.IsBehind(progress.Done))
-            .FirstOrDefault(one => one.Subject == first.Subject && fits(one));
+        var next = log.Behind(first.Place).TakeWhile(item => !item.Place.IsBehind(progress.Done))
+            .FirstOrDefault(item => item.Subject == first.Subject && matches(item));
         return progress with
         {
             Aside = next is null
@@ -273,23 +279,24 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
         };
     }
 
-    private static HookProgress Ended(HookProgress progress, HookDelivery delivery)
+    private static HookProgress AddToHistory(HookProgress progress, HookDelivery delivery)
     {
         var past = progress.Past.Add(delivery);
-        if (past.Count(one => one.Outcome == delivery.Outcome) > MaxHistory)
-            past = past.Remove(past.First(one => one.Outcome == delivery.Outcome));
+        if (past.Count(item => item.Outcome == delivery.Outcome) > MaxHistory)
+            past = past.Remove(past.First(item => item.Outcome == delivery.Outcome));
         return progress with { Past = past };
     }
 
-    private static HookDelivery Tried(
-        HookDelivery? before, HookSend send, HookAnswer answer, DateTimeOffset now, TimeSpan patience, double chance)
+    private static HookDelivery RecordAttempt(
+        HookDelivery? before, HookSend send, HookAnswer result, DateTimeOffset now, TimeSpan period, double chance)
     {
         var tries = (before?.Tries ?? 0) + 1;
         var first = before is { Tries: > 0 } ? before.FirstTry : now;
-        var isLast = send.Reason == HookReason.Again || (!IsGap(send.Event) && now - first >= patience);
-        var outcome = answer.IsTaken ? HookOutcome.Delivered : isLast ? HookOutcome.GivenUp : HookOutcome.Waiting;
+        var isLast = send.Reason == HookReason.Again || (!IsGap(send.Event) && now - first >= period);
+        var onFailure = isLast ? HookOutcome.GivenUp : HookOutcome.Waiting;
+        var outcome = result.IsTaken ? HookOutcome.Delivered : onFailure;
         var pause = Pauses.Delay(tries, chance);
-        var requested = answer.Pause < MaxPause ? answer.Pause : MaxPause;
+        var requested = result.Pause < MaxPause ? result.Pause : MaxPause;
         return Of(send.Event) with
         {
             Outcome = outcome,
@@ -297,19 +304,19 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> fits)
             FirstTry = first,
             LastTry = now,
             NextTry = outcome == HookOutcome.Waiting ? now + (requested > pause ? requested : pause) : null,
-            Status = answer.Status,
-            Error = answer.Error,
+            Status = result.Status,
+            Error = result.Error,
         };
     }
 
-    private static HookDelivery Due(ClusterEvent one, DateTimeOffset now) =>
-        Of(one) with { FirstTry = now, LastTry = now, NextTry = now };
+    private static HookDelivery Due(ClusterEvent item, DateTimeOffset now) =>
+        Of(item) with { FirstTry = now, LastTry = now, NextTry = now };
 
-    private static HookDelivery Of(ClusterEvent one) => new()
+    private static HookDelivery Of(ClusterEvent item) => new()
     {
-        Place = one.Place, Event = NameOf(one), Subject = one.Subject,
-        Name = one.Attributes.GetValueOrDefault("name", ""),
+        Place = item.Place, Event = NameOf(item), Subject = item.Subject,
+        Name = item.Attributes.GetValueOrDefault("name", ""),
     };
 
-    private static string NameOf(ClusterEvent one) => $"{one.Type}.{one.Action}";
+    private static string NameOf(ClusterEvent item) => $"{item.Type}.{item.Action}";
 }

@@ -20,16 +20,16 @@ internal static class FileReferenceValidator
         foreach (var entry in spec.Env)
             sources[entry.Split('=', 2)[0]] = "ContainerSpec.Env";
         foreach (var (kind, references) in new[] { ("secret", spec.Secrets), ("config", spec.Configs) })
-            foreach (var one in references)
+            foreach (var file in references)
             {
-                if (one.VariableName() is not { } name)
+                if (file.VariableName() is not { } name)
                     continue;
                 if (name.Length == 0 || name.Any(c => c is <= ' ' or > '~' or '='))
-                    throw ApiException.Bad($"{kind} {one.Name}: '{name}' is not a valid variable name: use printable "
+                    throw ApiException.Bad($"{kind} {file.Name}: '{name}' is not a valid variable name: use printable "
                         + "ASCII characters other than space and =");
-                if (!sources.TryAdd(name, $"{kind} {one.Name}"))
+                if (!sources.TryAdd(name, $"{kind} {file.Name}"))
                     throw ApiException.Bad(
-                        $"variable {name} is set by both {sources[name]} and {kind} {one.Name}: remove one of them");
+                        $"variable {name} is set by both {sources[name]} and {kind} {file.Name}: remove one of them");
             }
     }
 
@@ -38,40 +38,46 @@ internal static class FileReferenceValidator
     {
         var targets = new Dictionary<string, string>(StringComparer.Ordinal);
         var paths = new Dictionary<string, FileReference>(StringComparer.Ordinal);
-        foreach (var one in references)
+        foreach (var file in references)
         {
-            if (one.Id.Value.Length == 0 || one.Name.Length == 0)
+            if (file.Id.Value.Length == 0 || file.Name.Length == 0)
                 throw ApiException.Bad($"malformed {kind} reference: both ID and name are required");
-            if (one.Target.Length == 0)
-                throw ApiException.Bad($"malformed {kind} reference, no target provided: {one.Name} needs a File.Name");
-            Texts.NoZero($"{kind} {one.Name}: File.Name", one.Target);
-            if (!IsNumber(one.User) || !IsNumber(one.Group))
-                throw ApiException.Bad($"{kind} {one.Name}: File.UID and File.GID must be numbers, not "
-                    + $"'{one.User}' and '{one.Group}'");
-            if (one.IsVariable())
+            if (file.Target.Length == 0)
+                throw ApiException.Bad(
+                    $"malformed {kind} reference, no target provided: {file.Name} needs a File.Name");
+            Texts.NoZero($"{kind} {file.Name}: File.Name", file.Target);
+            if (!IsNumber(file.User) || !IsNumber(file.Group))
+                throw ApiException.Bad($"{kind} {file.Name}: File.UID and File.GID must be numbers, not "
+                    + $"'{file.User}' and '{file.Group}'");
+            if (file.IsVariable())
                 continue;
-            if (!targets.TryAdd(one.Target, one.Name))
-                throw ApiException.Bad($"{kind} references '{targets[one.Target]}' and '{one.Name}' have a conflicting "
-                    + $"target: '{one.Target}'");
-            if (one.IsUpload())
+            if (!targets.TryAdd(file.Target, file.Name))
+                throw ApiException.Bad($"{kind} references '{targets[file.Target]}' and '{file.Name}' have a "
+                    + $"conflicting target: '{file.Target}'");
+            if (file.IsUpload())
             {
-                if (kind != "secret" || one.UploadTarget() is not ['/', _, ..])
-                    throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is not valid: uploaded files "
-                        + "need a secret, and an absolute path other than /");
+                if (kind != "secret" || file.UploadTarget() is not ['/', _, ..])
+                    throw ApiException.Bad($"{kind} {file.Name}: File.Name '{file.Target}' is not valid: uploaded "
+                        + "files need a secret, and an absolute path other than /");
                 continue;
             }
             // Nodes create all of these files under one directory.
-            var path = Path.GetFullPath(one.Target, "/");
+            var path = Path.GetFullPath(file.Target, "/");
             if (path[^1] == '/')
-                throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is a directory: specify a file");
-            if (!paths.TryAdd(path, one))
-                throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' would be the same file on the "
+                throw ApiException.Bad($"{kind} {file.Name}: File.Name '{file.Target}' is a directory: specify a file");
+            if (!paths.TryAdd(path, file))
+                throw ApiException.Bad($"{kind} {file.Name}: File.Name '{file.Target}' would be the same file on the "
                     + $"nodes as '{paths[path].Target}' of {paths[path].Name}: choose another name");
         }
-        foreach (var (path, one) in paths)
+        RequireNotNested(paths);
+    }
+
+    private static void RequireNotNested(Dictionary<string, FileReference> paths)
+    {
+        foreach (var (path, file) in paths)
             for (var folder = Path.GetDirectoryName(path); folder is not null; folder = Path.GetDirectoryName(folder))
                 if (paths.TryGetValue(folder, out var other))
-                    throw ApiException.Bad($"{kind} {one.Name}: File.Name '{one.Target}' is inside '{other.Target}', "
+                    throw ApiException.Bad($"{kind} {file.Name}: File.Name '{file.Target}' is inside '{other.Target}', "
                         + $"which is the target file of {other.Name}");
     }
 

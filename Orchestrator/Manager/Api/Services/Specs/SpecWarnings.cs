@@ -21,13 +21,27 @@ internal static class SpecWarnings
         ("reschedule:", "com.docker.swarm.reschedule-policies", "tasks of a lost node are always replaced"),
     ];
 
-    /// <summary>Null when everything takes effect.</summary>
     /// <param name="state">before the spec is stored</param>
+    /// <returns>null if every setting takes effect</returns>
     public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
     {
         List<string> warnings = [];
+        AddOptionWarnings(spec, warnings);
+        AddTemplateWarnings(spec, warnings);
+        warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
+        warnings.AddRange(ActivationSupport.Warnings(spec, state));
+        warnings.AddRange(VolumeWarnings.Of(spec, state));
+        warnings.AddRange(ExposureWarnings.Of(spec, state));
+        warnings.AddRange(OfHostAccess(spec, state));
+        if (GatewayOptions.AllowedClients.IsSet(spec) || RouteOptions.Scoped.IsSet(spec))
+            warnings.AddRange(OfAllowedClients(spec));
+        return warnings.Count == 0 ? null : warnings;
+    }
+
+    private static void AddOptionWarnings(ServiceSpec spec, List<string> warnings)
+    {
         foreach (var (entry, label, instead) in ClassicSwarmSettings)
-            if (Carries(spec, entry, label))
+            if (HasSetting(spec, entry, label))
                 warnings.Add($"the classic Swarm setting '{entry}' has no effect; {instead}");
         warnings.AddRange(LabelWarnings.Of(spec));
         if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
@@ -36,6 +50,10 @@ internal static class SpecWarnings
         if (CanaryOptions.HasAnalysis(spec) && CanaryOptions.Analysis.Of(spec) < HttpOptions.Timeout.Of(spec))
             warnings.Add($"{CanaryOptions.Analysis.Flag} is shorter than {HttpOptions.Timeout.Flag}, so a canary may "
                 + "be promoted before its hanging requests fail: lengthen the analysis, or shorten the timeout");
+    }
+
+    private static void AddTemplateWarnings(ServiceSpec spec, List<string> warnings)
+    {
         foreach (var mount in spec.Template.AllMounts())
             if (!mount.Target.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Target))
                 warnings.Add($"mount {mount.Target}: the engine will reject this mount, because the target is not an "
@@ -49,7 +67,7 @@ internal static class SpecWarnings
                 warnings.Add($"container {member.Name}: the stop grace period has no effect; all containers stop "
                     + "within that of the main container");
         warnings.AddRange(ScratchValidator.Warnings(spec.Template));
-        if (spec.Template.AllContainers().SelectMany(one => one.Command.Concat(one.Args)).Any(HasPlaceholder))
+        if (spec.Template.AllContainers().SelectMany(item => item.Command.Concat(item.Args)).Any(HasPlaceholder))
             warnings.Add("templates such as {{.Task.Slot}} are not expanded in a command: put the template into an "
                 + "environment variable, and let a shell read that");
         warnings.AddRange(HealthCheckWarnings.Of(spec.Template));
@@ -58,14 +76,6 @@ internal static class SpecWarnings
         if (!isSingle && ChecksHealthByName(spec))
             warnings.Add("the health check calls the service by its name, so another task may pass it for a broken "
                 + "task: call localhost instead");
-        warnings.AddRange(AutoscaleRequests.Warnings(spec, state));
-        warnings.AddRange(ActivationSupport.Warnings(spec, state));
-        warnings.AddRange(VolumeWarnings.Of(spec, state));
-        warnings.AddRange(ExposureWarnings.Of(spec, state));
-        warnings.AddRange(OfHostAccess(spec, state));
-        if (GatewayOptions.AllowedClients.IsSet(spec) || RouteOptions.Scoped.IsSet(spec))
-            warnings.AddRange(OfAllowedClients(spec));
-        return warnings.Count == 0 ? null : warnings;
     }
 
     /// <summary>Empty when everything takes effect at once.</summary>
@@ -75,14 +85,14 @@ internal static class SpecWarnings
     private static IEnumerable<string> OfHostAccess(ServiceSpec spec, StateSnapshot state)
     {
         var abilities = SecurityFilters.RequiredAbilities(spec, HostRestrictions.None);
-        var words = abilities == AgentAbilities.None ? "" : NodeAllowances.Format(abilities);
-        if (words.Length == 0)
+        var names = abilities == AgentAbilities.None ? "" : NodeAllowances.Format(abilities);
+        if (names.Length == 0)
             yield break;
-        var required = NodeAllowances.Parse(words);
+        var required = NodeAllowances.Parse(names);
         var allowing = state.Nodes.Values.Where(node => node.Description.Abilities.HasFlag(required)).ToList();
         if (!allowing.Exists(node => PlacementFit.Allows(node, spec)))
             yield return $"the tasks of {spec.Name} will wait, because no {(allowing.Count > 0 ? "eligible " : "")}"
-                + $"node allows {words}: start a node's daemon with {NodeAllowances.Flag} {words}";
+                + $"node allows {names}: start a node's daemon with {NodeAllowances.Flag} {names}";
     }
 
     private static IEnumerable<string> OfAllowedClients(ServiceSpec spec) =>
@@ -98,8 +108,8 @@ internal static class SpecWarnings
         return hosts.Intersect(spec.Template.Networks.SelectMany(joined => joined.Aliases).Append(spec.Name)).Any();
     }
 
-    private static bool HasPlaceholder(string word) =>
-        word.Split("{{").Skip(1).Any(rest => rest.TrimStart().Split('.') is ["", "Task" or "Node" or "Service", _, ..]);
+    private static bool HasPlaceholder(string text) =>
+        text.Split("{{").Skip(1).Any(rest => rest.TrimStart().Split('.') is ["", "Task" or "Node" or "Service", _, ..]);
 
     private static bool CoversBridge(string text)
     {
@@ -118,11 +128,11 @@ internal static class SpecWarnings
                 + "and MTUs themselves";
     }
 
-    private static string? Delayed(NetworkSpec spec, ImmutableArray<Node> open) => spec.IsEncrypted && !open.IsEmpty
-        ? $"tasks on this network will wait, because {OpenNodes.Describe(open)}: {OpenNodes.Remedy}"
+    private static string? Delayed(NetworkSpec spec, ImmutableArray<Node> nodes) => spec.IsEncrypted && !nodes.IsEmpty
+        ? $"tasks on this network will wait, because {OpenNodes.Describe(nodes)}: {OpenNodes.Remedy}"
         : null;
 
-    private static bool Carries(ServiceSpec spec, string entry, string label) =>
+    private static bool HasSetting(ServiceSpec spec, string entry, string label) =>
         spec.Labels.ContainsKey(label) || spec.Template.Container.Labels.ContainsKey(label)
         || spec.Template.Container.Env.Any(text => text.StartsWith(entry, StringComparison.Ordinal));
 }

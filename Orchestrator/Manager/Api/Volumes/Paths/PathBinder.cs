@@ -6,8 +6,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Chooses the nodes for the project paths of one deployment. Pure; one instance a decision.</summary>
-/// <param name="state">as the stack's namespace sees it</param>
+/// <summary>
+/// Binds the project paths (relative bind mounts) of one deployment to nodes. The node of a service's paths is its
+/// home. Services that share data form a group. Each keeps its stored home if it can; otherwise it joins the first
+/// allowed node that has its data or its group's, or else gets a new home. Pure; use one instance per decision.
+/// </summary>
+/// <param name="state">the view of the stack's namespace</param>
 /// <param name="origin">the node that has the project folder, or is most likely to</param>
 /// <param name="isLocal">the client has seen the folder on that node</param>
 internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
@@ -28,7 +32,7 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
             return [];
         var user = new PathUser(spec, PathHomes.HostPathsOf(spec));
         var home = PathHomes.RecordsIn(state, spec.Namespace).Select(row => row.Home!).FirstOrDefault(
-            one => one.IsConfirmed && one.Paths.Any(user.Overlaps) && MayRunOn(state.Node(one.NodeId), user));
+            item => item.IsConfirmed && item.Paths.Any(user.Overlaps) && MayRunOn(state.Node(item.NodeId), user));
         if (home is null || user.IsOptedOut || user.NeedsSeveralNodes)
             return [];
         home = home with { Paths = user.Paths.RemoveAll(path => !home.Overlaps(path.Source)) };
@@ -37,15 +41,15 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
 
     public IEnumerable<Change> Bind(IReadOnlyList<PathUser> users)
     {
-        foreach (var user in users.Where(one => one is { NeedsSeveralNodes: true, IsOptedOut: false, Paths: [_, ..] }))
+        foreach (var user in users.Where(u => u is { NeedsSeveralNodes: true, IsOptedOut: false, Paths: [_, ..] }))
             if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
                 Warnings.Add($"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
                     + "each node needs its own copy. For a file, use a config instead");
         foreach (var group in PathUser.Groups(users.Where(user => !user.IsOptedOut && !user.NeedsSeveralNodes)))
         {
-            var open = group.Where(user => !KeepHome(user) && !KeepsPlacement(user)).ToList();
-            // Those with the least choice come first, and the others join them.
-            foreach (var user in open.OrderBy(user => user.Paths.IsEmpty).ThenBy(user => NodesFor([user]).Count))
+            var unbound = group.Where(user => !TryKeepHome(user) && !KeepsPlacement(user)).ToList();
+            // Services with the fewest eligible nodes choose first, and the others join them.
+            foreach (var user in unbound.OrderBy(user => user.Paths.IsEmpty).ThenBy(user => NodesFor([user]).Count))
                 Choose(user, group);
         }
         return PlacementRecords.Changes(state, _rows.Values, now);
@@ -55,7 +59,7 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
     private static bool MayRunOn(Node? node, PathUser user) => node is null || PlacementFit.Allows(node, user.Spec);
 
     /// <returns>false if the service has no home yet</returns>
-    private bool KeepHome(PathUser user)
+    private bool TryKeepHome(PathUser user)
     {
         if (user.Paths.IsEmpty || PathHomes.StoredFor(state, user.Spec) is not { Paths.IsEmpty: false } home)
             return false;
@@ -70,7 +74,7 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         return true;
     }
 
-    /// <summary>It already runs without a binding, so its data may be on any node.</summary>
+    /// <summary>The service already runs without a binding, so its data may be on any node.</summary>
     private bool KeepsPlacement(PathUser user)
     {
         if (LastNodesOf(user.Spec).Skip(1).Any())
@@ -103,10 +107,14 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
             .Concat(sharers.Select(row => row.Home!))
             .Concat(group.Select(other => _rows.GetValueOrDefault(other.Key)?.Home).OfType<PathHome>())
             .Concat(group.SelectMany(DataNodesOf).Select(HomeOn));
-        var home = anchors.FirstOrDefault(one => MayRunOn(state.Node(one.NodeId), user)) ?? NewHome(user, group);
+        var home = anchors.FirstOrDefault(item => MayRunOn(state.Node(item.NodeId), user)) ?? NewHome(user, group);
         Put(user, home with { Paths = user.Paths });
-        if (user.Paths.IsEmpty)
-            return;
+        if (!user.Paths.IsEmpty)
+            AddWarnings(user, home, own, sharers);
+    }
+
+    private void AddWarnings(PathUser user, PathHome home, PathHome own, List<PlacementRecord> sharers)
+    {
         var (name, source) = (user.Spec.Name, user.Paths[0].Source);
         if (sharers.Find(row => row.Home!.NodeId != home.NodeId && PathHomes.ShareData(own, row.Home)) is { } apart)
             Warnings.Add($"{name} and {apart.PlainName} mount the same path, but constraints or volumes keep them on "
@@ -126,14 +134,14 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         if (nodes.Count == 0)
             nodes = NodesFor([user]);
         // Only project paths are known to be on the client's node.
-        if (nodes.Count > 0 && group.SelectMany(one => one.Paths).All(path => path.Name.Length == 0))
+        if (nodes.Count > 0 && group.SelectMany(item => item.Paths).All(path => path.Name.Length == 0))
             nodes = [.. nodes.Where(node => node.TakesTasks).DefaultIfEmpty(nodes[0]).OrderBy(Rank)];
         else if (nodes.Count == 0 || (isLocal && nodes[0].Id == origin.Id))
             return HomeOn(origin);
-        return HomeOn(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(one => one.Id)] };
+        return HomeOn(nodes[0]) with { Alternatives = [.. nodes.Skip(1).Take(MaxAlternatives).Select(n => n.Id)] };
 
         (int, int) Rank(Node node) => (
-            -group.SelectMany(one => one.NodesWithContent).Count(nodes => nodes.Contains(node.Description.Hostname)),
+            -group.SelectMany(item => item.NodesWithContent).Count(nodes => nodes.Contains(node.Description.Hostname)),
             state.TasksOn(node.Id).Values.Count(task => task.Desired <= TaskState.Complete));
     }
 
@@ -145,12 +153,12 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
             .OrderBy(node => node.Id != origin.Id),
     ];
 
-    /// <summary>Where the service has data already.</summary>
+    /// <summary>The nodes where the service already has data.</summary>
     private IEnumerable<Node> DataNodesOf(PathUser user) => user.Volumes
         .SelectMany(name => state.Volumes.StartingWith($"{name}/")).Where(row => row.Value.IsBound)
         .Select(row => state.Node(row.Value.NodeId)).OfType<Node>().Concat(LastNodesOf(user.Spec));
 
-    /// <summary>Where tasks of this name have written to host paths that were not bound.</summary>
+    /// <summary>The nodes where tasks of this service name have written to unbound host paths.</summary>
     private IEnumerable<Node> LastNodesOf(ServiceSpec spec)
     {
         var writes = PathHomes.HostPathsOf(state.ServiceNamed(spec.Name)?.Spec ?? spec)
