@@ -20,9 +20,9 @@ public static class ManifestPlanner
         // The translation relies on the types that the schema check has verified.
         if (!problems.HasErrors)
         {
-            var shared = objects.Where(one => one.Kind == "PersistentVolume").ToArray();
+            var shared = objects.Where(obj => obj.Kind == "PersistentVolume").ToArray();
             var volumes = new PersistentVolumes(shared);
-            var sets = objects.Except(shared).GroupBy(one => one.Namespace)
+            var sets = objects.Except(shared).GroupBy(obj => obj.Namespace)
                 .OrderBy(group => group.Key, StringComparer.Ordinal)
                 .Select(group => new ObjectSet(input, group.Key, group)).ToArray();
             plans.AddRange(sets.Select(set => NamespaceTranslation.Plan(set, volumes)));
@@ -33,9 +33,9 @@ public static class ManifestPlanner
             UnreachablePeers.WarnOfApiClients(sets.SelectMany(set => set.Workloads), input.Manifests);
         }
         if (!problems.HasErrors)
-            foreach (var one in objects.Where(one => !problems.WasSkipped(one.Root.Value!)))
-                SchemaCheck.ReportUnread(one.Root, one.Kind, problems);
-        return new ManifestPlan(plans.ToImmutable(), problems.Finish(input.Manifests.SelectMany(one => one.Warnings)));
+            foreach (var obj in objects.Where(obj => !problems.WasSkipped(obj.Root.Value!)))
+                SchemaCheck.ReportUnread(obj.Root, obj.Kind, problems);
+        return new ManifestPlan(plans.ToImmutable(), problems.Finish(input.Manifests.SelectMany(obj => obj.Warnings)));
     }
 
     private static List<KubernetesObject> Accept(ManifestInput input, ManifestProblems problems)
@@ -43,27 +43,32 @@ public static class ManifestPlanner
         var objects = new OrderedDictionary<(string Namespace, string Kind, string Name), KubernetesObject>();
         foreach (var manifest in input.Manifests)
         {
-            var space = manifest.Kind == "Namespace" ? manifest.Name
-                : manifest.Namespace.Length > 0 && manifest.Kind != "PersistentVolume" ? manifest.Namespace
-                : input.Namespace;
-            var one = new KubernetesObject(manifest.Kind, manifest.Name, space, Field.Of(manifest, problems));
-            if (IsInactiveHook(one, input.IsIncremental) || !IsAccepted(one, manifest.ApiVersion))
+            var ns = NamespaceOf(manifest, input.Namespace);
+            var obj = new KubernetesObject(manifest.Kind, manifest.Name, ns, Field.Of(manifest, problems));
+            if (IsInactiveHook(obj, input.IsIncremental) || !IsAccepted(obj, manifest.ApiVersion))
                 continue;
-            var key = (space, one.Kind, one.Name);
-            if (!objects.TryAdd(key, one))
-                one.Root.Error($"is already defined at {objects[key].Root.Place}");
+            var key = (ns, obj.Kind, obj.Name);
+            if (!objects.TryAdd(key, obj))
+                obj.Root.Error($"is already defined at {objects[key].Root.Place}");
         }
         return [.. objects.Values];
     }
 
-    private static bool IsAccepted(KubernetesObject one, string version)
+    private static string NamespaceOf(Manifest manifest, string fallback)
     {
-        var root = one.Root;
-        switch (KubernetesSchema.KindsByName.GetValueOrDefault(one.Kind))
+        if (manifest.Kind == "Namespace")
+            return manifest.Name;
+        return manifest.Namespace.Length > 0 && manifest.Kind != "PersistentVolume" ? manifest.Namespace : fallback;
+    }
+
+    private static bool IsAccepted(KubernetesObject obj, string version)
+    {
+        var root = obj.Root;
+        switch (KubernetesSchema.KindsByName.GetValueOrDefault(obj.Kind))
         {
             case null:
                 root.Error($"the kind is not supported ({Shown.Short(version)}). "
-                    + (Suggestions.DidYouMean(Shown.Short(one.Kind), KubernetesSchema.KindsByName.Keys)
+                    + (Suggestions.DidYouMean(Shown.Short(obj.Kind), KubernetesSchema.KindsByName.Keys)
                         ?? "Remove the object"));
                 return false;
             case { Support: FieldSupport.Refused } rule:
@@ -76,22 +81,22 @@ public static class ManifestPlanner
                 root["apiVersion"].Error($"{Shown.Short(version)} is not supported: use {rule.Versions[0]}");
                 return false;
         }
-        SchemaCheck.Check(root, one.Kind);
-        if (!ObjectNames.IsValid(one.Name, MaxNameLength, "-."))
+        SchemaCheck.Check(root, obj.Kind);
+        if (!ObjectNames.IsValid(obj.Name, MaxNameLength, "-."))
             root["metadata"]["name"].Error($"use at most {MaxNameLength} lower-case letters, digits, hyphens and "
                 + "dots, starting and ending with a letter or digit");
-        else if (!ObjectNames.IsValid(one.Namespace, MaxNamespaceLength, "-"))
-            root.Error($"\"{Shown.Short(one.Namespace)}\" is not a valid namespace: use at most {MaxNamespaceLength} "
+        else if (!ObjectNames.IsValid(obj.Namespace, MaxNamespaceLength, "-"))
+            root.Error($"\"{Shown.Short(obj.Namespace)}\" is not a valid namespace: use at most {MaxNamespaceLength} "
                 + "lower-case letters, digits and hyphens");
         return true;
     }
 
     /// <summary>Helm prints its tests and clean-up jobs too, and running those would be harmful.</summary>
-    private static bool IsInactiveHook(KubernetesObject one, bool isIncremental)
+    private static bool IsInactiveHook(KubernetesObject obj, bool isIncremental)
     {
-        if (HelmHook.Of(one.Annotations) is not { } hook)
+        if (HelmHook.Of(obj.Annotations) is not { } hook)
             return false;
-        var field = one.Annotations[Manifest.HookAnnotation];
+        var field = obj.Annotations[Manifest.HookAnnotation];
         if (!hook.IsDeployed)
             field.Warn("the object is not deployed: Helm creates it only for a test, a rollback or a removal");
         else if (isIncremental)

@@ -23,11 +23,11 @@ internal static class OptionFlags
         var before = AutoscaleOptions.Policy.Read(spec.Labels);
         foreach (var option in Declared)
             spec.Labels = Apply(run, option, spec.Labels);
-        // The settings for scaling to zero go with min=0.
+        // Removing min=0 also removes the scale-to-zero settings.
         if (before is { Min: 0 } && AutoscaleOptions.Policy.Read(spec.Labels) is not { Min: 0 })
-            foreach (var option in ActivationOptions.All.Where(one => !run.Has(one.Flag)))
+            foreach (var option in ActivationOptions.All.Where(setting => !run.Has(setting.Flag)))
                 spec.Labels = With(spec.Labels, option, "");
-        // The query goes with the target that needed it.
+        // Removing the query target also removes the query.
         if (run.Has(AutoscaleOptions.Policy.Flag) && !run.Has(AutoscaleOptions.Query.Flag)
             && AutoscaleOptions.Policy.Read(spec.Labels) is not { HasQuery: true })
             spec.Labels = With(spec.Labels, AutoscaleOptions.Query, "");
@@ -88,9 +88,10 @@ internal static class OptionFlags
             return;
         if (given.Length > 1)
             throw CliException.Usage($"{given[0]} and {given[1]} are mutually exclusive");
-        var removed = run.Text(given[0]) is "" ? probe.All
-            : given[0] == probe.Http.Flag ? [.. probe.Targets]
-            : [.. probe.Targets, .. probe.HttpSettings];
+        var removed = run.Text(given[0]) is "" ? probe.All : ReplacedBy(probe, given[0]);
         spec.Labels = KeyValues.Without(spec.Labels, [.. removed.Select(option => option.Label)]);
     }
+
+    private static ImmutableArray<ServiceOption> ReplacedBy(ProbeOptions probe, string flag) =>
+        flag == probe.Http.Flag ? [.. probe.Targets] : [.. probe.Targets, .. probe.HttpSettings];
 }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Specs;
 
-/// <summary>The flags for a service's init containers and sidecars.</summary>
+/// <summary>The flags for a service's init containers and sidecars, the "members" of its pod.</summary>
 internal static class PodFlags
 {
     public const string Container = "--container";
@@ -41,8 +41,8 @@ internal static class PodFlags
         foreach (var (flag, kind) in Kinds)
         {
             var names = run.List($"{flag}-rm");
-            var removed = spec.PodContainers().Where(one => one.Kind == kind && names.Contains(one.Name)).ToList();
-            ListFlag.WarnOfMissing(run, $"{flag}-rm", names.Except(removed.Select(one => one.Name!)));
+            var removed = spec.PodContainers().Where(item => item.Kind == kind && names.Contains(item.Name)).ToList();
+            ListFlag.WarnOfMissing(run, $"{flag}-rm", names.Except(removed.Select(item => item.Name!)));
             // The pod stays, even if it is empty: an update without one keeps the stored containers.
             if (removed.Count > 0)
                 spec.Task().Pod = new PodDto { Containers = [.. spec.PodContainers().Except(removed)] };
@@ -56,10 +56,12 @@ internal static class PodFlags
         var main = PodOptions.MainName.Read(spec.Labels);
         if (run.Text(Container) is not { } name)
             return null;
-        return spec.PodContainers().FirstOrDefault(one => one.Name == name)
-            ?? (name == main ? null : throw new CliException(
-                ExitCode.NotFound, $"service {spec.Name} has no container {name}", null,
-                $"Its containers: {string.Join(", ", spec.PodContainers().Select(one => one.Name).Prepend(main))}"));
+        var member = spec.PodContainers().FirstOrDefault(item => item.Name == name);
+        if (member is not null || name == main)
+            return member;
+        throw new CliException(
+            ExitCode.NotFound, $"service {spec.Name} has no container {name}", null,
+            $"Its containers: {string.Join(", ", spec.PodContainers().Select(item => item.Name).Prepend(main))}");
     }
 
     /// <summary>Exchanges the member with the main container. A second call undoes that.</summary>
@@ -82,18 +84,18 @@ internal static class PodFlags
         foreach (var (flag, kind) in Kinds)
             foreach (var fields in run.ParseEach(flag + suffix, text => PodContainerFields.Parse(run, text)))
             {
-                if (added.Exists(one => one.Member.Name == fields.Name))
+                if (added.Exists(item => item.Member.Name == fields.Name))
                     throw CliException.Usage($"two containers have the name {fields.Name}");
                 added.Add((await fields.BuildAsync(run, kind, ct), fields.Before));
                 Put(all, added[^1].Member);
             }
-        foreach (var (member, before) in added.Where(one => one.Before is not null))
+        foreach (var (member, before) in added.Where(item => item.Before is not null))
         {
             all.Remove(member);
-            all.Insert(
-                all.FindIndex(one => one.Name == before) is var at and >= 0 ? at : throw CliException.Usage(
-                    $"before={before}: there is no other init container or sidecar of that name"),
-                member);
+            var index = all.FindIndex(item => item.Name == before);
+            if (index < 0)
+                throw CliException.Usage($"before={before}: there is no other init container or sidecar of that name");
+            all.Insert(index, member);
         }
         if (added.Count == 0)
             return;
@@ -115,10 +117,11 @@ internal static class PodFlags
     /// <summary>A replacement keeps its position. A new init container follows the last one.</summary>
     private static void Put(List<PodContainerDto> all, PodContainerDto member)
     {
-        if (all.FindIndex(one => one.Name == member.Name) is var at and >= 0)
-            all[at] = member;
+        var index = all.FindIndex(item => item.Name == member.Name);
+        if (index >= 0)
+            all[index] = member;
         else if (member.Kind == PodContainerDto.Init)
-            all.Insert(all.FindLastIndex(one => one.Kind == PodContainerDto.Init) + 1, member);
+            all.Insert(all.FindLastIndex(item => item.Kind == PodContainerDto.Init) + 1, member);
         else
             all.Add(member);
     }

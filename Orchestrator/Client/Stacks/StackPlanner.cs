@@ -68,10 +68,10 @@ public static class StackPlanner
         {
             Name = input.Name,
             Services = planned,
-            // Before the networks: a name may be the only user of one.
+            // Must precede Networks, because a service name may be a network's only user.
             ServiceNames = StackServiceNames.Plan(root, stack, planned),
             Networks = stack.Networks.Used,
-            // Before the secrets: a policy may be the only user of one.
+            // Must precede Secrets, because a backup policy may be a secret's only user.
             Backups = stack.Volumes.PlanBackups(stack, input.Name),
             Secrets = stack.Secrets.Wanted,
             Configs = stack.Configs.Wanted,
@@ -102,24 +102,34 @@ public static class StackPlanner
             var given = new ComposePlace(sources.Describe(folder, folder), 0);
             if (paths.IsEmpty)
                 throw problems.Fatal(given, "no Compose file is specified");
-            var named = new Dictionary<string, string?> { [NameVariable] = input.Name is "" ? null : input.Name };
-            var listed = input.EnvironmentFiles.IsEmpty
-                ? [.. (input.Variable("COMPOSE_ENV_FILES") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)]
-                : input.EnvironmentFiles;
-            var own = listed.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
-            var readsDefault = own.IsEmpty
-                && input.Variable("COMPOSE_DISABLE_ENV_FILE") is not ("1" or "t" or "T" or "true" or "True" or "TRUE");
-            var variables = new ProjectVariables(input.Variable, named) { AreLiteral = variablesStay }
-                .Within(own, given, sources, problems, areNeeded: true);
-            string[] folders = input.IsSelectedByVariable ? [input.Folder, folder] : [folder];
-            foreach (var place in readsDefault ? folders.Distinct() : [])
-                variables = variables.Within(
-                    [Path.Join(place, ProjectVariables.DefaultFile)], given, sources, problems);
+            var variables = ReadVariables(input, sources, given, problems, variablesStay);
             return new StackFiles(
                 [.. paths.Select(path => sources.Describe(path, folder))], new StackReading(sources, variables),
                 problems);
         }
 
         public YamlMap Read() => ProjectReader.Read(Files, Reading.Sources, Problems, Reading.Variables);
+
+        /// <summary>Layers the variables: the environment, the project name, then the env files or .env.</summary>
+        /// <param name="project">the location of the project folder</param>
+        private static ProjectVariables ReadVariables(
+            ComposeInput input, SourceFiles sources, ComposePlace project, ProblemList problems, bool variablesStay)
+        {
+            var builtIn = new Dictionary<string, string?> { [NameVariable] = input.Name is "" ? null : input.Name };
+            var listed = input.EnvironmentFiles.IsEmpty
+                ? [.. (input.Variable("COMPOSE_ENV_FILES") ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries)]
+                : input.EnvironmentFiles;
+            var envFiles = listed.Select(path => Path.GetFullPath(path, input.Folder)).ToImmutableArray();
+            var readsDefault = envFiles.IsEmpty
+                && input.Variable("COMPOSE_DISABLE_ENV_FILE") is not ("1" or "t" or "T" or "true" or "True" or "TRUE");
+            var variables = new ProjectVariables(input.Variable, builtIn) { AreLiteral = variablesStay }
+                .Within(envFiles, project, sources, problems, areNeeded: true);
+            var projectFolder = project.Source.Folder;
+            string[] folders = input.IsSelectedByVariable ? [input.Folder, projectFolder] : [projectFolder];
+            foreach (var folder in readsDefault ? folders.Distinct() : [])
+                variables = variables.Within(
+                    [Path.Join(folder, ProjectVariables.DefaultFile)], project, sources, problems);
+            return variables;
+        }
     }
 }

@@ -10,14 +10,13 @@ namespace Orchestrator.Client.Transport;
 internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner, TimeProvider clock)
     : DelegatingHandler(inner)
 {
-    /// <summary>Marks a read whose response has no end. Others are read completely, so that they can be repeated.
-    /// </summary>
+    /// <summary>Marks a streaming read. Other responses are buffered, so that their requests can be retried.</summary>
     public static readonly HttpRequestOptionsKey<bool> IsStream = new(nameof(IsStream));
 
     /// <summary>Longer than a manager waits for a leader.</summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(7);
 
-    /// <summary>A read that takes this long makes the manager prove its health, within the same time.</summary>
+    /// <summary>A read that takes this long triggers a health probe, which has the same timeout.</summary>
     private static readonly TimeSpan SlowRead = TimeSpan.FromSeconds(2);
 
     private readonly ManagerChoice _managers = new(target, clock);
@@ -40,9 +39,9 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
             request.Content ??= new ByteArrayContent([]);
         for (var attempt = 1; ; attempt++)
         {
-            var host = await _managers.ChooseAsync(!isRead, (one, stop) => ProbeAsync(one, token, stop), ct);
+            var host = await _managers.ChooseAsync(!isRead, (peer, stop) => ProbeAsync(peer, token, stop), ct);
             var isLast = target.Hosts.Count == 1 || attempt > target.Hosts.Count;
-            Address(request, host, path, token);
+            SetDestination(request, host, path, token);
             HttpResponseMessage? response = null;
             ManagerFailure? failure;
             try
@@ -60,17 +59,18 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
                 return response!;
             }
             _managers.Reject(host);
-            var mayRepeat = isRead
-                || (failure.HadNoEffect && (response is null || request.Content is ByteArrayContent));
-            if (isLast || !mayRepeat)
-                return response ?? throw (mayRepeat
-                    ? ManagerFailure.Unreachable(target, [failure])
-                    : failure.OutcomeUnknown());
+            // A streamed upload cannot be resent after a response, because its content has been consumed.
+            var canResend = response is null || request.Content is ByteArrayContent;
+            var mayRetry = isRead || (failure.HadNoEffect && canResend);
+            if (!mayRetry)
+                return response ?? throw failure.OutcomeUnknown();
+            if (isLast)
+                return response ?? throw ManagerFailure.Unreachable(target, [failure]);
             response?.Dispose();
         }
     }
 
-    private static void Address(HttpRequestMessage request, string host, string path, string? token)
+    private static void SetDestination(HttpRequestMessage request, string host, string path, string? token)
     {
         request.RequestUri = new Uri($"https://{host}{path}");
         request.Headers.Host = TlsTarget.ServerName; // also the name that the certificate must have
@@ -94,7 +94,7 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
         }
     }
 
-    /// <summary>Tells a slow request from a manager that is frozen or whose packets are dropped.</summary>
+    /// <summary>Sends a read, and cancels it if the manager fails a health probe (frozen or unreachable).</summary>
     private async Task<HttpResponseMessage> WatchAsync(
         HttpRequestMessage request, string host, string? token, CancellationToken ct)
     {
@@ -120,8 +120,8 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
         while (true)
         {
             await Task.Delay(SlowRead, clock, ct);
-            using var limit = new Deadline(SlowRead, clock, ct);
-            if (await ProbeAsync(host, token, limit.Token) is not null)
+            using var deadline = new Deadline(SlowRead, clock, ct);
+            if (await ProbeAsync(host, token, deadline.Token) is not null)
                 return;
         }
     }
@@ -130,12 +130,12 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
     private async Task<ManagerFailure?> ProbeAsync(string host, string? token, CancellationToken ct)
     {
         using var request = new HttpRequestMessage();
-        Address(request, host, target.HealthPath, token);
-        using var limit = new Deadline(ProbeTimeout, clock, ct);
+        SetDestination(request, host, target.HealthPath, token);
+        using var deadline = new Deadline(ProbeTimeout, clock, ct);
         try
         {
-            using var response = await FetchAsync(request, limit.Token);
-            return await ManagerFailure.OfAsync(host, response, limit.Token);
+            using var response = await FetchAsync(request, deadline.Token);
+            return await ManagerFailure.OfAsync(host, response, deadline.Token);
         }
         catch (Exception e) when (ManagerFailure.IsOfTransport(e))
         {

@@ -49,14 +49,9 @@ internal sealed record ManagerFailure(string Host, string Reason)
     {
         var hasNoLeader = failures.Any(failure => failure.Code == ErrorCodes.NoLeader);
         var cluster = target.Context is { } name ? $"context {name}" : "the cluster";
-        var fix = hasNoLeader ? "Restore quorum (a majority of the managers), then run the command again."
-            : failures.Any(failure => failure.IsUntrusted)
-                ? "Check that the host is a manager of this cluster. If it is locked, unlock it on that host.\n"
-                    + "If the API's CA was rotated, get the new certificate from an administrator and "
-                    + (target.Context is null
-                        ? "point SWARMNET_CA_CERT to it."
-                        : $"run: swarmnet context update {target.Context} --ca-cert FILE")
-                : "Check the addresses, and that the managers run with --host tcp://0.0.0.0:2376.";
+        var fix = hasNoLeader
+            ? "Restore quorum (a majority of the managers), then run the command again."
+            : ConnectionHint(target, failures);
         return CliException.Transient(
             ExitCode.Unreachable, $"no manager of {cluster} is available", string.Join('\n', failures), fix);
     }
@@ -66,4 +61,15 @@ internal sealed record ManagerFailure(string Host, string Reason)
         ToString(), "Check the current state before you run the command again.");
 
     public override string ToString() => $"at tcp://{Host}: {Reason}";
+
+    private static string ConnectionHint(TlsTarget target, IReadOnlyList<ManagerFailure> failures)
+    {
+        if (!failures.Any(failure => failure.IsUntrusted))
+            return "Check the addresses, and that the managers run with --host tcp://0.0.0.0:2376.";
+        return "Check that the host is a manager of this cluster. If it is locked, unlock it on that host.\n"
+            + "If the API's CA was rotated, get the new certificate from an administrator and "
+            + (target.Context is null
+                ? "point SWARMNET_CA_CERT to it."
+                : $"run: swarmnet context update {target.Context} --ca-cert FILE");
+    }
 }

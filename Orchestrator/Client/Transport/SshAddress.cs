@@ -3,14 +3,13 @@ using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Transport;
 
-/// <summary><c>ssh://[user@]host[:port][/socket]</c>. No part can pass as an option of ssh or as shell syntax.
-/// </summary>
+/// <summary><c>ssh://[user@]host[:port][/socket]</c>, validated against ssh option and shell injection.</summary>
 internal sealed record SshAddress(string? User, string Host, string? Port, string? SocketPath)
 {
     public const string Scheme = "ssh://";
     public const string DialCommand = "dial-stdio";
 
-    /// <summary>The explicit socket keeps the remote user's current context out of the way.</summary>
+    /// <summary>The ssh arguments. The explicit socket overrides the remote user's current context.</summary>
     public IReadOnlyList<string> Arguments =>
     [
         .. Login,
@@ -50,11 +49,12 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
         var at = parts[0].LastIndexOf('@');
         var (user, host) = (at < 0 ? null : parts[0][..at], parts[0][(at + 1)..]);
         string? port = null;
-        if (host.LastIndexOf(':') is var colon && colon > host.LastIndexOf(']'))
+        var colon = host.LastIndexOf(':');
+        if (colon > host.LastIndexOf(']'))
             (host, port) = (host[..colon], host[(colon + 1)..]);
-        var isHost = host is ['[', .. var literal, ']'] ? IsWord(literal, ":") : IsWord(host, "");
+        var isHost = host is ['[', .. var literal, ']'] ? IsSafe(literal, ":") : IsSafe(host, "");
         // The text is not repeated, because it may hold a password.
-        if (!isHost || (user is not null && !IsWord(user, "@")) || (path is not null && !IsWord(path, "/")))
+        if (!isHost || (user is not null && !IsSafe(user, "@")) || (path is not null && !IsSafe(path, "/")))
             throw new FormatException("the ssh address is not valid: use ssh://[USER@]HOST[:PORT][/SOCKET] with "
                 + "letters, digits and . _ - only, and without a password");
         return new SshAddress(
@@ -62,7 +62,7 @@ internal sealed record SshAddress(string? User, string Host, string? Port, strin
             path);
     }
 
-    private static bool IsWord(string text, string extra) => text is [not '-', ..] && text.All(c =>
+    private static bool IsSafe(string text, string extra) => text is [not '-', ..] && text.All(c =>
         char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' || extra.Contains(c, StringComparison.Ordinal));
 
     private static string[] Option(string name, string? value) => value is null ? [] : [name, value];

@@ -119,7 +119,10 @@ internal sealed class SshStream : Stream
     {
         var (next, matched) = (new byte[1], 0);
         while (matched < ResponseStart.Length && await _process.Output.BaseStream.ReadAsync(next, ct) == 1)
-            matched = next[0] == ResponseStart[matched] ? matched + 1 : next[0] == ResponseStart[0] ? 1 : 0;
+            if (next[0] == ResponseStart[matched])
+                matched++;
+            else
+                matched = next[0] == ResponseStart[0] ? 1 : 0;
         _isInBanner = false;
         if (matched == ResponseStart.Length)
             _unread = ResponseStart;

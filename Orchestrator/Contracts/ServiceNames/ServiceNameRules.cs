@@ -1,7 +1,6 @@
 namespace Orchestrator.Contracts;
 
-/// <summary>The defaults and limits of a service name. Clients use them to check a stack before they deploy it.
-/// </summary>
+/// <summary>The defaults and limits of a service name. Clients also use them to validate a stack.</summary>
 public static class ServiceNameRules
 {
     public const int MaxServices = 100;
@@ -27,7 +26,7 @@ public static class ServiceNameRules
         ExternalName = string.IsNullOrEmpty(spec.ExternalName) ? null : spec.ExternalName,
     };
 
-    /// <summary>An update from one to the other would change nothing. Both must give their network by name.</summary>
+    /// <summary>Whether the specs are equivalent. Both must refer to their network by name.</summary>
     public static bool AreSame(ServiceNameSpecDto one, ServiceNameSpecDto other)
     {
         (one, other) = (WithDefaults(one), WithDefaults(other));
@@ -37,7 +36,7 @@ public static class ServiceNameRules
             && one.Labels.All(label => other.Labels.GetValueOrDefault(label.Key) == label.Value);
     }
 
-    /// <returns>the first mistake, starting with its field; null if the spec is valid</returns>
+    /// <returns>the first error, starting with its field; null if the spec is valid</returns>
     public static string? ProblemOf(ServiceNameSpecDto spec)
     {
         spec = WithDefaults(spec);
@@ -60,7 +59,7 @@ public static class ServiceNameRules
         { BySource: true, Ports.Count: > MaxPortsBySource } =>
             $"Ports: at most {MaxPortsBySource} are allowed with balancing by source",
         { Headless: true, BySource: true } => "BySource: a headless name has no load balancing",
-        _ => spec.Services!.Select(EntryProblem).FirstOrDefault(one => one is not null)
+        _ => spec.Services!.Select(EntryProblem).FirstOrDefault(problem => problem is not null)
             ?? (Repeated(spec.Services!) is { } twice ? $"Services: {twice} is listed twice" : null),
     };
 
@@ -76,11 +75,11 @@ public static class ServiceNameRules
         var host = spec.ExternalName!.EndsWith('.') ? spec.ExternalName[..^1] : spec.ExternalName;
         if (host.Length > MaxHostLength || !host.Split('.').All(IsLabel) || host.Split('.')[^1].All(char.IsAsciiDigit))
             return $"ExternalName: '{Printable(host)}' is not a host name, such as db.example.com";
-        return spec is { Services.Count: > 0 } or { Headless: true } or { PublishNotReady: true } or { BySource: true }
-            ? "ExternalName: an external name is only a CNAME record; it cannot have services or their settings"
-            : spec.Ports!.Any(port => port.Port != port.TargetPort)
-                ? "Ports: an external name is only a CNAME record; it cannot map a port to another"
-                : null;
+        if (spec is { Services.Count: > 0 } or { Headless: true } or { PublishNotReady: true } or { BySource: true })
+            return "ExternalName: an external name is only a CNAME record; it cannot have services or their settings";
+        return spec.Ports!.Any(port => port.Port != port.TargetPort)
+            ? "Ports: an external name is only a CNAME record; it cannot map a port to another"
+            : null;
     }
 
     private static string? PortsProblem(IReadOnlyList<ServiceNamePortDto> ports)
@@ -97,9 +96,9 @@ public static class ServiceNameRules
             if (port.Name is { } name && (!IsLabel(name) || name.Length == MaxLabelLength))
                 return $"Ports: the name '{Printable(name)}' is not valid: use at most 62 letters, digits, - and _";
         }
-        return (Repeated(ports.Select(port => $"{port.Port}/{port.Protocol}"))
-            ?? Repeated(ports.Where(port => port.Name is not null).Select(port => $"{port.Name}/{port.Protocol}")))
-            is { } twice ? $"Ports: {twice} is listed twice" : null;
+        var duplicate = Repeated(ports.Select(port => $"{port.Port}/{port.Protocol}"))
+            ?? Repeated(ports.Where(port => port.Name is not null).Select(port => $"{port.Name}/{port.Protocol}"));
+        return duplicate is null ? null : $"Ports: {duplicate} is listed twice";
     }
 
     private static string? Repeated(IEnumerable<string> texts) =>

@@ -6,6 +6,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Access;
 
+/// <summary>A permission for host access that a setting of a spec requires.</summary>
 /// <param name="Kind">one of <see cref="PermissionCatalog.HostKinds"/></param>
 /// <param name="Setting">a noun phrase for the denial; it contains no option values, which may be passwords</param>
 internal sealed record HostNeed(string Kind, string Setting)
@@ -126,12 +127,14 @@ internal static class HostNeeds
             yield return new(Device, $"the device {device.Source}");
     }
 
-    private static HostNeed? OfAttachment(NetworkAttachment attachment, StateSnapshot state) =>
-        attachment.Network is NodeNetworks.Host or NodeNetworks.Bridge
-            ? new(Namespace, $"the network {attachment.Network}")
-        : !attachment.DriverOptions.IsEmpty ? new(Namespace, "network driver options")
-        : state.Network(new NetworkId(attachment.Network)) is { } network ? Of(network.Spec)
-        : null;
+    private static HostNeed? OfAttachment(NetworkAttachment attachment, StateSnapshot state)
+    {
+        if (attachment.Network is NodeNetworks.Host or NodeNetworks.Bridge)
+            return new(Namespace, $"the network {attachment.Network}");
+        if (!attachment.DriverOptions.IsEmpty)
+            return new(Namespace, "network driver options");
+        return state.Network(new NetworkId(attachment.Network)) is { } network ? Of(network.Spec) : null;
+    }
 
     /// <summary>The engine runs a log driver as root, with the host's network, sockets and credentials.</summary>
     private static IEnumerable<HostNeed> OfLogs(DriverConfig? driver)
@@ -145,7 +148,7 @@ internal static class HostNeeds
     /// <summary>A node that joins later may offer an unknown kind as devices.</summary>
     private static IEnumerable<HostNeed> OfReservations(NodeResources? reserved, StateSnapshot state)
     {
-        foreach (var wanted in (reserved?.Generic ?? []).Where(one => one.Count != 0))
+        foreach (var wanted in (reserved?.Generic ?? []).Where(resource => resource.Count != 0))
         {
             var offers = state.Nodes.Values.SelectMany(node => node.Description.Resources.Generic)
                 .Where(offered => offered.Kind == wanted.Kind).ToList();
@@ -170,8 +173,9 @@ internal static class HostNeeds
         if (!GatewayOptions.Domains.IsSet(spec))
             yield break;
         var gateway = GatewayPorts.PlacementOf(state);
-        if (ClusterPorts(state).Append((uint)(apiPort ?? 0)).FirstOrDefault(own => gateway.Uses(PortProtocol.Tcp, own))
-            is > 0 and var port)
+        var port = ClusterPorts(state).Append((uint)(apiPort ?? 0))
+            .FirstOrDefault(number => gateway.Uses(PortProtocol.Tcp, number));
+        if (port > 0)
             yield return new(HostPort, $"a domain, which takes port {port} from the cluster's own listener");
         foreach (var address in state.Access?.Addresses ?? [])
         {
@@ -187,7 +191,7 @@ internal static class HostNeeds
         if (first == 0)
             return null;
         var isWeb = first == last && first is Http or Https;
-        return (first <= LastSystemPort && !isWeb) || reserved.Any(own => own >= first && own <= last)
+        return (first <= LastSystemPort && !isWeb) || reserved.Any(taken => taken >= first && taken <= last)
             ? new(HostPort, first == last ? $"the published port {first}" : $"the published ports {first}-{last}")
             : null;
     }

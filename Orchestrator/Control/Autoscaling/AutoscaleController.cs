@@ -6,8 +6,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Autoscaling;
 
 /// <summary>
-/// Evaluates each autoscaled service once a second. It writes when the count changes, and when a lasting obstacle
-/// begins or ends. The windows are kept in memory, so they restart with each leader.
+/// Evaluates each autoscaled service once a second. It writes when the replica count changes, and when a lasting
+/// obstacle (the maximum, a quota or missing metrics) begins or ends. The stabilization windows are kept in memory, so
+/// they restart with each leader.
 /// </summary>
 public sealed class AutoscaleController : IController
 {
@@ -17,10 +18,10 @@ public sealed class AutoscaleController : IController
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     /// <summary>An obstacle, or its end, is recorded once it has lasted this long.</summary>
-    private static readonly TimeSpan Lasting = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MinObstacleDuration = TimeSpan.FromSeconds(30);
 
     /// <summary>After a longer pause, or a jump of the clock, the windows lack data and restart.</summary>
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, Tracked> _tracked = new(StringComparer.Ordinal);
 
@@ -34,13 +35,13 @@ public sealed class AutoscaleController : IController
     /// <summary>The latest result of a service's query. It must not block.</summary>
     public Func<Service, QueryResult> Query { get; init; } = static _ => QueryResult.Failed("queries are not run");
 
-    /// <summary>The replicas that the forecast wants now, or 0. Called only with <c>predict=true</c>.</summary>
+    /// <summary>The replicas that the forecast requires now, or 0. Called only with <c>predict=true</c>.</summary>
     public Func<ReconcileContext, Service, int> Floor { get; init; } = static (_, _) => 0;
 
     /// <summary>The forecast's numbers for a decision's message. Called only with <c>predict=true</c>.</summary>
     public Func<ReconcileContext, Service, string> ForecastText { get; init; } = static (_, _) => "no forecast";
 
-    /// <summary>A node needs a task of the service. Only a policy with <c>min=0</c> reads that.</summary>
+    /// <summary>Records that a node needs a task of the service. Used only by a policy with <c>min=0</c>.</summary>
     public void Request(string key) => _tracked.GetValueOrDefault(key)?.Idle.Request();
 
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
@@ -71,9 +72,9 @@ public sealed class AutoscaleController : IController
         var obstacle = ObstacleOf(decision);
         if (obstacle != tracked.Obstacle)
             (tracked.Obstacle, tracked.ObstacleSince) = (obstacle, now);
-        var isNews = decision.To != decision.From
-            || (obstacle != ObstacleOf(record?.Decisions.LastOrDefault()) && now - tracked.ObstacleSince >= Lasting);
-        if (!isNews)
+        var hasObstacleChanged = obstacle != ObstacleOf(record?.Decisions.LastOrDefault())
+            && now - tracked.ObstacleSince >= MinObstacleDuration;
+        if (decision.To == decision.From && !hasObstacleChanged)
             return new([], now + Interval);
         var message = ScalingText.Of(decision, policy) + (policy.Predicts ? $"; {ForecastText(context, service)}" : "");
         if (decision is { Cause: ScalingCause.Request, To: > 0 } && state.AwaitsVerification(service))
@@ -95,21 +96,22 @@ public sealed class AutoscaleController : IController
         });
         if (decision.To > 0 && decision.To < current && HasJustScaledDown(context, service))
             return decision with { To = current, Limit = ScalingLimit.Stabilization };
-        return decision.To > current && Math.Max(Quota(state, service), current) is var most && most < decision.To
-            ? decision with { To = most, Limit = ScalingLimit.Quota }
-            : decision;
+        if (decision.To <= current)
+            return decision;
+        var allowed = Math.Max(Quota(state, service), current);
+        return allowed < decision.To ? decision with { To = allowed, Limit = ScalingLimit.Quota } : decision;
     }
 
     /// <summary>With a short window, the same low samples would shrink the smaller count again each second.</summary>
     private static bool HasJustScaledDown(ReconcileContext context, Service service) =>
-        context.State.AutoscalerOf(service.Id)?.Decisions.LastOrDefault(one => one.To < one.From) is { } last
+        context.State.AutoscalerOf(service.Id)?.Decisions.LastOrDefault(past => past.To < past.From) is { } last
         && (context.Now - last.At).Duration() < SettlingReports * context.Usage.Period;
 
     private Tracked Track(Service service, AutoscalePolicy policy, AutoscaleRecord? record, DateTimeOffset now)
     {
         var text = AutoscaleOptions.Policy.TextIn(service.Spec)!;
         if (!_tracked.TryGetValue(service.Key, out var tracked) || tracked.Policy != text
-            || now < tracked.At || now - tracked.At > LongestPause)
+            || now < tracked.At || now - tracked.At > MaxPause)
         {
             _tracked[service.Key] = tracked = new(text, new Autoscaler(policy)) { ObstacleSince = now };
             // Another leader's clock may have been ahead.
@@ -121,14 +123,18 @@ public sealed class AutoscaleController : IController
     }
 
     /// <summary>Identifies what an operator may have to resolve; empty if there is nothing.</summary>
-    private static string ObstacleOf(ScalingDecision? decision) => decision is null ? ""
-        : (decision.Limit is ScalingLimit.Maximum or ScalingLimit.Quota ? decision.Limit.ToString() : "")
-            + string.Concat(decision.Metrics.Select(metric => metric.Problem));
+    private static string ObstacleOf(ScalingDecision? decision)
+    {
+        if (decision is null)
+            return "";
+        var limit = decision.Limit is ScalingLimit.Maximum or ScalingLimit.Quota ? decision.Limit.ToString() : "";
+        return limit + string.Concat(decision.Metrics.Select(metric => metric.Problem));
+    }
 
     private static Transaction Write(
         StateSnapshot state, Service service, AutoscaleRecord? old, ScalingDecision decision)
     {
-        var earlier = (old?.Decisions ?? []).Where(one => one.From != one.To);
+        var earlier = (old?.Decisions ?? []).Where(past => past.From != past.To);
         var record = new AutoscaleRecord
         {
             ServiceId = service.Id,
@@ -142,8 +148,8 @@ public sealed class AutoscaleController : IController
         List<Change> changes = [Change.Require(service), old is null ? Change.Create(record) : Change.Update(record)];
         // Writes that are charged to a quota conflict on the namespace's row.
         if (decision.To > decision.From
-            && state.All(StoredKinds.Namespaces).TryGetValue(Namespaces.FromStored(service.Namespace), out var space))
-            changes.Add(space.Quota.IsUnlimited ? Change.Require(space) : Change.Update(space));
+            && state.All(StoredKinds.Namespaces).TryGetValue(Namespaces.FromStored(service.Namespace), out var ns))
+            changes.Add(ns.Quota.IsUnlimited ? Change.Require(ns) : Change.Update(ns));
         return new Transaction { Changes = [.. changes], At = decision.At };
     }
 

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Autoscaling;
 /// <param name="Readings">one for each target of the policy</param>
 public sealed record ScalingInput(DateTimeOffset Now, int Current, ImmutableArray<MetricReading> Readings)
 {
-    /// <summary>The replicas that a forecast wants now; 0 without one.</summary>
+    /// <summary>The replicas that a forecast requires now; 0 without one.</summary>
     public int Floor { get; init; }
 
     /// <summary>Tasks are being replaced, which holds back scaling down.</summary>
@@ -16,7 +16,7 @@ public sealed record ScalingInput(DateTimeOffset Now, int Current, ImmutableArra
     public ZeroDemand Zero { get; init; }
 }
 
-/// <summary>What the requests of a service with a minimum of 0 call for.</summary>
+/// <summary>Whether the request traffic allows a service with a minimum of 0 to scale to zero.</summary>
 public enum ZeroDemand
 {
     /// <summary>A service at zero stays there, and any other keeps at least one task.</summary>
@@ -40,7 +40,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
 
     private readonly SlidingMaximum _highest = new(policy.Down.Window);
 
-    /// <summary>Holds negated counts.</summary>
+    /// <summary>The lowest recommendation in the scale-up window, stored as negated counts.</summary>
     private readonly SlidingMaximum _lowest = new(policy.Up.Window);
 
     private readonly ScalingRates _rates = new(policy);
@@ -61,17 +61,20 @@ public sealed class Autoscaler(AutoscalePolicy policy)
             _lowest.Add(input.Now, -input.Current);
         _last = input;
         var decision = input.Current == 0 ? FromZero(input) : FromMetrics(input);
-        return decision.To > policy.Max ? decision with { To = policy.Max, Limit = ScalingLimit.Maximum }
-            : decision.To < policy.Min ? decision with { To = policy.Min, Limit = ScalingLimit.Minimum }
-            : decision;
+        if (decision.To > policy.Max)
+            return decision with { To = policy.Max, Limit = ScalingLimit.Maximum };
+        return decision.To < policy.Min ? decision with { To = policy.Min, Limit = ScalingLimit.Minimum } : decision;
     }
 
     private ScalingDecision FromZero(ScalingInput input)
     {
         _missingSince = DateTimeOffset.MinValue;
-        var (cause, desired) = input.Floor > 0 ? (ScalingCause.Forecast, input.Floor)
-            : input.Zero == ZeroDemand.Wanted ? (ScalingCause.Request, 1)
-            : (ScalingCause.Idle, 0);
+        var (cause, desired) = input switch
+        {
+            { Floor: > 0 } => (ScalingCause.Forecast, input.Floor),
+            { Zero: ZeroDemand.Wanted } => (ScalingCause.Request, 1),
+            _ => (ScalingCause.Idle, 0),
+        };
         var (allowed, limit) = policy.Up.Select == RateSelection.Disabled
             ? (0, ScalingLimit.Disabled)
             : (_rates.Limit(input.Now, 0, desired), ScalingLimit.Rate);
@@ -95,8 +98,9 @@ public sealed class Autoscaler(AutoscalePolicy policy)
             Cause = input.Floor > measured ? ScalingCause.Forecast : ScalingCause.Metrics,
         };
         var stable = Stabilize(input, measured, lacksData);
-        if (policy.Min == 0 && input is { Zero: ZeroDemand.Idle, Floor: 0, IsUpdating: false } && measured <= 1
-            && !lacksData && policy.Down.Select != RateSelection.Disabled)
+        var mayScaleToZero = policy.Min == 0 && policy.Down.Select != RateSelection.Disabled;
+        var isIdle = input is { Zero: ZeroDemand.Idle, Floor: 0, IsUpdating: false } && measured <= 1;
+        if (mayScaleToZero && isIdle && !lacksData)
             return decision with { To = 0, Desired = 0, Cause = ScalingCause.Idle };
 
         // Each step may move the count toward the current one; the last step that did is the limit.
@@ -132,6 +136,7 @@ public sealed class Autoscaler(AutoscalePolicy policy)
         // Tasks that a forecast starts stay for a window. A forecast that only keeps tasks ends with the load.
         _highest.Add(now, input.Floor > current ? input.Floor : 0);
         _lowest.Add(now, -measured);
-        return Math.Max(Math.Min(Math.Max(current, -_lowest.At(now)), _highest.At(now)), input.Floor);
+        var raised = Math.Max(current, -_lowest.At(now));
+        return Math.Max(Math.Min(raised, _highest.At(now)), input.Floor);
     }
 }

@@ -15,7 +15,7 @@ public sealed class IdleTimer
     /// <summary>A longer time between two calls may hide requests, or is a step of the clock.</summary>
     public static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(15);
 
-    /// <summary>After this time without a repetition, no request waits for a task that the quota has refused.</summary>
+    /// <summary>An activation request that is not repeated expires, as when the quota has refused a task.</summary>
     public static readonly TimeSpan RequestLife = TimeSpan.FromSeconds(3);
 
     /// <summary>Keyed by the immutable map of nodes, so that many idle services need one pass over it.</summary>
@@ -24,7 +24,7 @@ public sealed class IdleTimer
     private bool _isRequested;
     private DateTimeOffset? _requestedAt;
     private DateTimeOffset? _idleSince;
-    private DateTimeOffset _lookedAt;
+    private DateTimeOffset _checkedAt;
     private ulong _revision;
 
     /// <summary>A node has sent an <see cref="ActivationRequest"/> for the service.</summary>
@@ -33,23 +33,27 @@ public sealed class IdleTimer
     /// <summary>While the service has replicas, call it at least once for each period of the usage reports.</summary>
     public ZeroDemand Next(StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset now)
     {
-        var isContinuous = now >= _lookedAt && now - _lookedAt <= LongestGap && service.Revision == _revision;
+        var isContinuous = now >= _checkedAt && now - _checkedAt <= LongestGap && service.Revision == _revision;
         if (_isRequested)
             _requestedAt = now;
-        (_isRequested, _lookedAt, _revision) = (false, now, service.Revision);
+        (_isRequested, _checkedAt, _revision) = (false, now, service.Revision);
         var isWanted = _requestedAt is { } at && now >= at && now - at < RequestLife;
         if (isWanted || state.AwaitsVerification(service) || !ActivationOptions.ScalesToZero(service.Spec))
         {
             _idleSince = null;
             return ZeroDemand.Wanted;
         }
-        _idleSince = !IsQuiet(state, service, usage, now) ? null : isContinuous ? _idleSince ?? now : now;
+        if (!IsQuiet(state, service, usage, now))
+            _idleSince = null;
+        else if (!isContinuous || _idleSince is null)
+            _idleSince = now;
         // In a large cluster, the next report may take longer than the idle time.
         var isIdle = now - _idleSince is { } idle
             && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
-        return !isIdle && state.ReplicasOf(service) > 0 ? ZeroDemand.None
-            : HasOlderProxy(state) ? ZeroDemand.Wanted
-            : ZeroDemand.Idle;
+        if (!isIdle && state.ReplicasOf(service) > 0)
+            return ZeroDemand.None;
+        // An older proxy would reject the requests for a service without tasks, instead of queueing them.
+        return HasOlderProxy(state) ? ZeroDemand.Wanted : ZeroDemand.Idle;
     }
 
     private static bool HasOlderProxy(StateSnapshot state) => OlderProxies.GetValue(

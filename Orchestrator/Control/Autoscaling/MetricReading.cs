@@ -34,19 +34,19 @@ public sealed record MetricReading(MetricTarget Target, double Total, int Measur
         };
         var needsTasks = isPerTask || Target.Metric == AutoscaleMetric.QueryValue;
         if (!double.IsFinite(Total) || Total < 0 || (needsTasks && Measured == 0))
-            return verdict with
-            {
-                Problem = Problem.Length > 0 ? Problem
-                    : Measured > 0 || Missing > 0 ? "no task has reported its usage"
-                    : "no task is ready",
-            };
-        var value = Total / (isPerTask ? Measured : needsTasks ? 1 : current);
+            return verdict with { Problem = Problem.Length > 0 ? Problem : NoDataReason };
+        var count = needsTasks ? Measured : current;
+        var value = Total / (Target.Metric == AutoscaleMetric.QueryValue ? 1 : count);
         var ratio = value / Target.Value;
-        var replicas = IsTolerated(ratio, policy) ? current
-            : isPerTask ? WithAbsentTasks(policy, ratio, current, verdict.Unready)
-            : Toward(ratio, needsTasks ? Measured : current, current);
+        if (IsTolerated(ratio, policy))
+            return verdict with { Value = value };
+        var replicas = isPerTask
+            ? WithAbsentTasks(policy, ratio, current, verdict.Unready)
+            : Toward(ratio, count, current);
         return verdict with { Value = value, Replicas = replicas };
     }
+
+    private string NoDataReason => Measured > 0 || Missing > 0 ? "no task has reported its usage" : "no task is ready";
 
     /// <summary>
     /// Replicas without a usable sample damp the change: they count as idle on the way up, and the missing ones as

@@ -40,11 +40,15 @@ public static class ScalingText
             + $"({string.Join(", ", notes.OfType<string>())}) needs {metric.Replicas}";
     }
 
-    private static string Amount(MetricVerdict metric, double value) =>
-        metric.IsPercent ? value.ToString("0.#", CultureInfo.InvariantCulture) + "%"
-        : metric.Metric == AutoscaleMetric.Memory ? Amounts.OfBytes(long.CreateSaturating(value))
-        : value.ToString(value switch { >= 100 => "0", >= 0.01 => "0.###", _ => "0.######" },
-            CultureInfo.InvariantCulture);
+    private static string Amount(MetricVerdict metric, double value)
+    {
+        if (metric.IsPercent)
+            return value.ToString("0.#", CultureInfo.InvariantCulture) + "%";
+        if (metric.Metric == AutoscaleMetric.Memory)
+            return Amounts.OfBytes(long.CreateSaturating(value));
+        var format = value switch { >= 100 => "0", >= 0.01 => "0.###", _ => "0.######" };
+        return value.ToString(format, CultureInfo.InvariantCulture);
+    }
 
     private static string? LimitOf(ScalingDecision decision, AutoscalePolicy policy)
     {

@@ -35,7 +35,8 @@ public static class ServiceReadings
         MetricReading Read(MetricTarget target) => target.Metric switch
         {
             AutoscaleMetric.Cpu or AutoscaleMetric.Memory => target.PerTask(service.Spec) > 0
-                ? OfSlots(target)
+                ? SumOverSlots(target, slots, state, service, usage, now)
+                    with { Problem = isCrashing ? "tasks are restarting after failures" : "" }
                 : MetricReading.Failed(target, "the tasks have neither a memory reservation nor a limit"),
             AutoscaleMetric.Requests => usage.RequestsOf(service.Id) switch
             {
@@ -48,44 +49,51 @@ public static class ServiceReadings
             AutoscaleMetric.Query or AutoscaleMetric.QueryValue =>
                 new(target, query.Value, ready) { Problem = query.Problem },
         };
+    }
 
-        MetricReading OfSlots(MetricTarget target)
+    private static MetricReading SumOverSlots(
+        MetricTarget target, IEnumerable<IEnumerable<ServiceTask>> slots, StateSnapshot state, Service service,
+        UsageSnapshot usage, DateTimeOffset now)
+    {
+        var (total, measured, missing) = (0.0, 0, 0);
+        foreach (var slot in slots)
         {
-            var (total, measured, missing) = (0.0, 0, 0);
-            foreach (var slot in slots)
+            var (load, lacksSample) = ((double?)null, false);
+            foreach (var task in slot)
             {
-                var (load, lacksSample) = ((double?)null, false);
-                foreach (var task in slot)
-                {
-                    var sample = usage.Of(task);
-                    if (target.Metric == AutoscaleMetric.Cpu && IsStarting(task, sample))
-                        continue;
-                    if (sample is null)
-                        lacksSample = true;
-                    else
-                        // Two tasks of a slot share its work, but each needs its own memory.
-                        load = target.Metric == AutoscaleMetric.Cpu
-                            ? (load ?? 0) + InUnitOf(target, task, sample.Value.Rates.Cpu)
-                            : Math.Max(load ?? 0, InUnitOf(target, task, sample.Value.Rates.Memory));
-                }
-                (total, measured) = (total + (load ?? 0), measured + (load is null ? 0 : 1));
-                missing += load is null && lacksSample ? 1 : 0;
+                var sample = usage.Of(task);
+                if (target.Metric == AutoscaleMetric.Cpu && IsStarting(task, sample, usage, now))
+                    continue;
+                if (sample is null)
+                    lacksSample = true;
+                // Two tasks of a slot share its work, but each needs its own memory.
+                else if (target.Metric == AutoscaleMetric.Cpu)
+                    load = (load ?? 0) + InUnitOf(target, state, service, task, sample.Value.Rates.Cpu);
+                else
+                    load = Math.Max(load ?? 0, InUnitOf(target, state, service, task, sample.Value.Rates.Memory));
             }
-            return new(target, total, measured)
-            {
-                Missing = missing, Problem = isCrashing ? "tasks are restarting after failures" : "",
-            };
+            (total, measured) = (total + (load ?? 0), measured + (load is null ? 0 : 1));
+            missing += load is null && lacksSample ? 1 : 0;
         }
+        return new(target, total, measured) { Missing = missing };
+    }
 
-        // A sample that began before the task was ready includes the work of starting.
-        bool IsStarting(ServiceTask task, TaskSample? sample) =>
-            task.RunningSince is { } since && now - since < Initialization && (!task.Status.Serves
-                || (sample is not null && usage.Nodes[task.NodeId!.Value].At - sample.Value.Window < since));
+    /// <summary>A sample that began before the task was ready includes the work of starting.</summary>
+    private static bool IsStarting(ServiceTask task, TaskSample? sample, UsageSnapshot usage, DateTimeOffset now)
+    {
+        if (task.RunningSince is not { } since || now - since >= Initialization)
+            return false;
+        return !task.Status.Serves
+            || (sample is not null && usage.Nodes[task.NodeId!.Value].At - sample.Value.Window < since);
+    }
 
-        // Old tasks keep their own reservation while an update is paused.
-        double InUnitOf(MetricTarget target, ServiceTask task, double amount) => !target.IsPercent ? amount
-            : 100 * amount / (AutoscaleOptions.BaseOf(target.Metric, state.SpecOf(task)) is > 0 and var own
-                ? own
-                : AutoscaleOptions.BaseOf(target.Metric, service.Spec));
+    /// <summary>A percentage refers to the task's own reservation, which old tasks keep in a paused update.</summary>
+    private static double InUnitOf(
+        MetricTarget target, StateSnapshot state, Service service, ServiceTask task, double amount)
+    {
+        if (!target.IsPercent)
+            return amount;
+        var ofTask = AutoscaleOptions.BaseOf(target.Metric, state.SpecOf(task));
+        return 100 * amount / (ofTask > 0 ? ofTask : AutoscaleOptions.BaseOf(target.Metric, service.Spec));
     }
 }

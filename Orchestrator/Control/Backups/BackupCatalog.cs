@@ -4,7 +4,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The policies of a state, with their volumes and runs. Pure.</summary>
+/// <summary>
+/// Queries the backup policies, their volumes and their runs (backups and restores). A copy is a volume's data on one
+/// node. A slot template names the volumes of all replicas of a service. Pure.
+/// </summary>
 internal sealed class BackupCatalog(StateSnapshot state)
 {
     /// <summary>After its scheduled time, a backup may take this long to start.</summary>
@@ -25,34 +28,34 @@ internal sealed class BackupCatalog(StateSnapshot state)
         .Select(run => run.IsOver ? Change.Delete(run) : Change.Update(run with { Error = "the policy was removed" }))
         .Prepend(Change.Delete(policy));
 
-    public static string Describe(string space, string volume) =>
-        volume.Length == 0 ? "the cluster state" : $"volume {Namespaces.Qualify(space, volume)}";
+    public static string Describe(string ns, string volume) =>
+        volume.Length == 0 ? "the cluster state" : $"volume {Namespaces.Qualify(ns, volume)}";
 
-    /// <summary>The arguments that select it in a suggested command.</summary>
-    public static string Arguments(string space, string volume) =>
-        volume.Length == 0 ? "--cluster" : ShellWords.Quote(volume) + Namespaces.Flag(space);
+    /// <summary>The arguments that select the volume in a suggested command.</summary>
+    public static string Arguments(string ns, string volume) =>
+        volume.Length == 0 ? "--cluster" : ShellWords.Quote(volume) + Namespaces.Flag(ns);
 
-    public static Volume[] ActiveCopies(StateSnapshot state, string space, string volume) =>
+    public static Volume[] ActiveCopies(StateSnapshot state, string ns, string volume) =>
     [
-        .. state.Volumes.StartingWith($"{EngineNames.Of(space, volume)}/").Select(row => row.Value)
+        .. state.Volumes.StartingWith($"{EngineNames.Of(ns, volume)}/").Select(row => row.Value)
             .Where(copy => copy.IsActive),
     ];
 
     /// <summary>The policy with exactly this name, or else one whose template matches it.</summary>
-    public BackupPolicy? PolicyOf(string space, string volume) =>
-        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(space, volume))
-        ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{space}/").Select(row => row.Value)
+    public BackupPolicy? PolicyOf(string ns, string volume) =>
+        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(ns, volume))
+        ?? state.All(StoredKinds.BackupPolicies).StartingWith($"{ns}/").Select(row => row.Value)
             .FirstOrDefault(policy => policy.Covers(volume));
 
     /// <summary>The existing active copies whose names match a plain name or a slot template.</summary>
-    public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string space, string pattern) => state.Volumes
-        .StartingWith(EngineNames.Of(space, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(row => row.Value)
-        .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == space
+    public static IEnumerable<Volume> CopiesMatching(StateSnapshot state, string ns, string pattern) => state.Volumes
+        .StartingWith(EngineNames.Of(ns, pattern.Split(BackupPolicy.SlotTemplate)[0])).Select(row => row.Value)
+        .Where(copy => copy is { IsActive: true, IsCreated: true } && copy.Namespace == ns
             && SlotTemplates.Matches(pattern, copy.PlainName));
 
     /// <summary>The name of the volume's runs and snapshots: its own, or that of its replicas' template.</summary>
-    public string SavedAs(string space, string volume) =>
-        PolicyOf(space, volume) is { Settings.DumpsOneMember: true } policy ? policy.Volume : volume;
+    public string SavedAs(string ns, string volume) =>
+        PolicyOf(ns, volume) is { Settings.DumpsOneMember: true } policy ? policy.Volume : volume;
 
     /// <summary>Its existing volumes, as in <see cref="SavedAs"/>; one empty name for the cluster state.</summary>
     public IEnumerable<string> VolumesOf(BackupPolicy policy) => policy.IsCluster
@@ -61,34 +64,36 @@ internal sealed class BackupCatalog(StateSnapshot state)
             .Select(copy => policy.Settings.DumpsOneMember ? policy.Volume : copy.PlainName).Distinct()
             .Where(name => PolicyOf(policy.Namespace, name)?.Key == policy.Key);
 
-    public IEnumerable<BackupRun> BackupsOf(string space, string volume) =>
-        Runs[BackupPolicy.KeyOf(space, volume)].Where(run => !run.IsRestore);
+    public IEnumerable<BackupRun> BackupsOf(string ns, string volume) =>
+        Runs[BackupPolicy.KeyOf(ns, volume)].Where(run => !run.IsRestore);
 
     public BackupStatus StatusOf(BackupPolicy policy, string volume, DateTimeOffset now)
     {
         BackupRun[] runs = [.. BackupsOf(policy.Namespace, volume)];
-        var last = Array.FindLastIndex(runs, run => run.Phase == BackupPhase.Succeeded);
-        var failures = runs[(last + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
-        var since = ActiveCopies(state, policy.Namespace, volume).Where(_ => last < 0)
+        var lastIndex = Array.FindLastIndex(runs, run => run.Phase == BackupPhase.Succeeded);
+        var last = lastIndex < 0 ? null : runs[lastIndex];
+        var failures = runs[(lastIndex + 1)..].Where(run => run.Phase == BackupPhase.Failed).ToArray();
+        // The schedule counts from the last success (else the volume's creation), or from its own change if later.
+        var since = ActiveCopies(state, policy.Namespace, volume).Where(_ => last is null)
             .Select(copy => copy.Meta.CreatedAt).Append(policy.ScheduleSetAt)
-            .Append(last < 0 ? default : runs[last].PhaseStartedAt).Max();
+            .Append(last is null ? default : last.PhaseStartedAt).Max();
         _ = JobSchedule.TryParse(policy.Schedule, policy.TimeZone, out var schedule, out var problem);
-        var isOnItsWay = failures.Length == 0 && runs.Any(run => !run.IsOver && run.Phase != BackupPhase.Queued);
+        var isInProgress = failures.Length == 0 && runs.Any(run => !run.IsOver && run.Phase != BackupPhase.Queued);
         return new BackupStatus
         {
             Volume = volume,
-            LastBackup = last < 0 ? null : runs[last].PhaseStartedAt,
+            LastBackup = last?.PhaseStartedAt,
             NextBackup = schedule?.NextAfter(now),
-            Overdue = problem.Length > 0 || (!isOnItsWay && schedule?.NextAfter(since) + Grace < now),
+            Overdue = problem.Length > 0 || (!isInProgress && schedule?.NextAfter(since) + Grace < now),
             Failures = failures.Length,
             Error = problem.Length > 0 ? $"the schedule cannot run: {problem}" : failures.LastOrDefault()?.Error,
-            Warning = last < 0 || runs[last].Warning.Length == 0 ? null : runs[last].Warning,
+            Warning = last is { Warning.Length: > 0 } ? last.Warning : null,
         };
     }
 
     /// <returns>null without a policy</returns>
-    public BackupStatus? StatusOf(string space, string volume, DateTimeOffset now) =>
-        PolicyOf(space, volume) is { } policy ? StatusOf(policy, SavedAs(space, volume), now) : null;
+    public BackupStatus? StatusOf(string ns, string volume, DateTimeOffset now) =>
+        PolicyOf(ns, volume) is { } policy ? StatusOf(policy, SavedAs(ns, volume), now) : null;
 
     public IEnumerable<BackupStatus> StatusOf(BackupPolicy policy, DateTimeOffset now) =>
         VolumesOf(policy).Select(volume => StatusOf(policy, volume, now));

@@ -3,16 +3,19 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides the transitions of runs that need no restic: admission, stopping tasks and limits. Pure.</summary>
+/// <summary>
+/// Decides the transitions of runs (backups and restores) that need no restic: admission, stopping tasks and timeouts.
+/// The runs of a group, its members, advance together. A step is the restic work of one phase. Pure.
+/// </summary>
 internal static class BackupPlanner
 {
     /// <summary>Backups in each namespace at a time. Restores are not limited.</summary>
     public const int MaxActive = 4;
 
-    /// <summary>For a place in the queue, and for each step.</summary>
+    /// <summary>The timeout for waiting in the queue, and for each step.</summary>
     public static readonly TimeSpan PhaseLimit = TimeSpan.FromHours(24);
 
-    /// <summary>For a job that uses the volume to end, or for the availability gate.</summary>
+    /// <summary>The timeout for a job that uses the volume to end, or for availability limits to allow it.</summary>
     public static readonly TimeSpan WaitLimit = TimeSpan.FromHours(1);
 
     /// <summary>The run waits for the requests of its <see cref="StepPlan"/>.</summary>
@@ -30,10 +33,7 @@ internal static class BackupPlanner
 
     /// <summary>A restore takes no lock, so that it works on read-only storage. Pruning would move its data.</summary>
     public static bool MayPrune(StateSnapshot state, BackupRun run) => !state.All(StoredKinds.BackupRuns).Values.Any(
-        other => other.IsRestore && SharesRepository(run, other)
-            && other is { Phase: BackupPhase.Preparing or BackupPhase.Restoring or BackupPhase.Importing }
-                or { Phase: BackupPhase.Queued, Group.Length: > 0 }
-                or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsNewCopy: true });
+        other => other.IsRestore && SharesRepository(run, other) && NeedsRepository(other));
 
     /// <param name="hasWorker">whether a step of the run with this id has not ended yet</param>
     /// <returns>one transaction; empty if nothing can advance</returns>
@@ -45,51 +45,65 @@ internal static class BackupPlanner
                 .OrderBy(run => !run.IsRestore).ThenBy(run => run.IsCluster).ThenBy(run => run.Meta.CreatedAt),
         ];
         var started = Array.FindAll(open, run => run.Phase != BackupPhase.Queued);
-        var restored = open.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
-        return open.Where(run => run.IsFirst).Select(run => Decide(state, run, started, restored, now, hasWorker))
+        var restoring = open.Where(run => run.IsRestore).Select(run => run.Subject).ToHashSet();
+        return open.Where(run => run.IsFirst).Select(run => Decide(state, run, started, restoring, now, hasWorker))
             .FirstOrDefault(changes => !changes.IsEmpty, []);
     }
 
     private static ImmutableArray<Change> Decide(
-        StateSnapshot state, BackupRun run, BackupRun[] started, HashSet<string> restored, DateTimeOffset now,
+        StateSnapshot state, BackupRun run, BackupRun[] started, HashSet<string> restoring, DateTimeOffset now,
         Func<string, bool> hasWorker)
     {
         var next = new RunTransitions(state, run, now);
         var members = next.Members;
         if (members.All(member => member.Error.Length > 0))
             return members.Any(member => hasWorker(member.Id)) ? [] : next.Fail(run.Error);
-        // Until then, a run waits for the transfers of the others, which have their own limits.
         var isStopping = members.All(member => member.Phase == BackupPhase.Stopping);
-        var error = Array.Find(members, member => member.Error.Length > 0)?.Error ?? members
-            .Where(member => isStopping || member.Phase != BackupPhase.Stopping)
-            .Select(member => ExceededLimit(member, members.Max(one => one.PhaseStartedAt), now))
-            .FirstOrDefault(text => text is not null);
+        var error = ErrorOf(members, isStopping, now);
         if (next.IsStopBroken)
             error ??= Suspensions.ResumedError;
         var isWaitingBackup = !run.IsRestore && IsWaitingToStop(run);
-        if (isWaitingBackup && members.Any(member => restored.Contains(member.Subject)))
+        if (isWaitingBackup && members.Any(member => restoring.Contains(member.Subject)))
             error ??= "cancelled for a restore, while it waited to stop the tasks";
         if (error is not null)
             return [.. members.Select(member => Change.Update(member with { Error = error }))];
-        // It has given up its turn, and another backup's pruning would lock the repository during the downtime.
+        // A waiting backup has yielded the repository, and another backup's pruning would lock it during the downtime.
         if (isWaitingBackup && members.Any(member => IsRepositoryBusy(member, started)))
             return [];
         if (isStopping)
             return next.StopTasks();
-        if (run.Phase == BackupPhase.Starting)
-            return next.AwaitTask();
-        if (run.Phase != BackupPhase.Queued)
-            return run.Phase == BackupPhase.Saving ? next.EndSaving() : [];
-        // Forming a group is the expensive part, and most queued runs wait.
-        var group = Obstacle(run, started) is null ? RunGroups.Form(state, run, now) : members;
-        if (BackupOrder.ReasonToWait(state, group) is { } standby)
-            return next.Wait(standby);
-        return group.Select(member => Obstacle(member, started)).FirstOrDefault(text => text is not null) is { } reason
-            ? next.Wait(reason)
-            : next.Admit(group);
+        return run.Phase switch
+        {
+            BackupPhase.Starting => next.AwaitTask(),
+            BackupPhase.Saving => next.EndSaving(),
+            BackupPhase.Queued => TryAdmit(state, run, next, started, now),
+            _ => [],
+        };
     }
 
-    /// <summary>It may wait for the restore of another replica, so it must not hold up other runs.</summary>
+    /// <summary>The first error or timeout of a member. One that waits for the others' transfers has none.</summary>
+    private static string? ErrorOf(BackupRun[] members, bool areAllStopping, DateTimeOffset now) =>
+        Array.Find(members, member => member.Error.Length > 0)?.Error ?? members
+            .Where(member => areAllStopping || member.Phase != BackupPhase.Stopping)
+            .Select(member => ExceededLimit(member, members.Max(other => other.PhaseStartedAt), now))
+            .FirstOrDefault(text => text is not null);
+
+    private static ImmutableArray<Change> TryAdmit(
+        StateSnapshot state, BackupRun run, RunTransitions next, BackupRun[] started, DateTimeOffset now)
+    {
+        // Forming a group is the expensive part, and most queued runs wait.
+        var group = ReasonToStayQueued(run, started) is null ? RunGroups.Form(state, run, now) : next.Members;
+        var reason = BackupOrder.ReasonToWait(state, group)
+            ?? group.Select(member => ReasonToStayQueued(member, started)).FirstOrDefault(text => text is not null);
+        return reason is null ? next.Admit(group) : next.Wait(reason);
+    }
+
+    private static bool NeedsRepository(BackupRun restore) =>
+        restore is { Phase: BackupPhase.Preparing or BackupPhase.Restoring or BackupPhase.Importing }
+            or { Phase: BackupPhase.Queued, Group.Length: > 0 }
+            or { Phase: BackupPhase.Stopping or BackupPhase.Starting, LoadsNewCopy: true };
+
+    /// <summary>Such a run may be waiting for the restore of another replica, so it must not block others.</summary>
     private static bool IsWaitingToStop(BackupRun run) =>
         run is { Phase: BackupPhase.Stopping, StoppedAt: null, Waiting.Length: > 0 };
 
@@ -114,10 +128,10 @@ internal static class BackupPlanner
     }
 
     /// <summary>
-    /// Pruning locks a repository exclusively, so the backups of a namespace take turns. Other namespaces wait only
+    /// Pruning locks a repository exclusively, so a namespace's backups run serially. Other namespaces wait only
     /// during the short preparation, because two concurrent initializations would damage the repository.
     /// </summary>
-    private static string? Obstacle(BackupRun run, BackupRun[] started)
+    private static string? ReasonToStayQueued(BackupRun run, BackupRun[] started)
     {
         if (started.Any(other => other.Subject == run.Subject))
             return "another backup or restore of the volume is in progress";
@@ -127,9 +141,8 @@ internal static class BackupPlanner
                 : null;
         if (IsRepositoryBusy(run, started))
             return "another backup or restore is using the repository";
-        return started.Count(one => one.IsFirst && !one.IsRestore && one.Namespace == run.Namespace
-            && !IsWaitingToStop(one)) >= MaxActive
-            ? $"{MaxActive} other backups are in progress"
-            : null;
+        var active = started.Where(other => other is { IsFirst: true, IsRestore: false })
+            .Count(other => other.Namespace == run.Namespace && !IsWaitingToStop(other));
+        return active >= MaxActive ? $"{MaxActive} other backups are in progress" : null;
     }
 }

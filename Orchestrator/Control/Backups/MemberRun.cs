@@ -7,8 +7,9 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses the member for the run of a slot template, whose volumes are replicas of the same data. The run holds no
-/// volume, because another member can take over. Pure; one instance for each decision.
+/// Chooses the member (one replica of a database) that runs the dump or restore command for per-replica volumes with
+/// the same data. The run locks no volume, because another member can take over. A lineage identifies the data, and
+/// changes when the data starts over. Pure; one instance for each decision.
 /// </summary>
 internal sealed class MemberRun(StateSnapshot state, BackupRun run)
 {
@@ -40,14 +41,14 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
     ];
 
     private IEnumerable<Candidate> Ready =>
-        Running.Where(one => one.Task.Status.Serves && !_member.Failed.Contains(one.Copy.PlainName));
+        Running.Where(member => member.Task.Status.Serves && !_member.Failed.Contains(member.Copy.PlainName));
 
     /// <summary>A folder may be local, so restic stays on one node while the member changes.</summary>
     /// <returns>the node of the last backup into this folder; null if there is none, or it is not ready</returns>
-    public static NodeId? FolderNode(StateSnapshot state, string space, string volume, BackupRepository repository)
+    public static NodeId? FolderNode(StateSnapshot state, string ns, string volume, BackupRepository repository)
     {
-        var last = new BackupCatalog(state).BackupsOf(space, volume).LastOrDefault(
-            one => one.Phase == BackupPhase.Succeeded && one.Settings.Repository.Location == repository.Location);
+        var last = new BackupCatalog(state).BackupsOf(ns, volume).LastOrDefault(
+            past => past.Phase == BackupPhase.Succeeded && past.Settings.Repository.Location == repository.Location);
         return repository.IsFolder && last?.NodeId is { } id && state.Node(id) is { IsReady: true } ? id : null;
     }
 
@@ -59,7 +60,7 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
         var repository = run.Settings.Repository;
         // Unlike the primary's node, the first member's is found again when the runs were deleted.
         var host = repository.IsFolder && _member.Failed.IsEmpty
-            ? Copies.First(one => state.Node(one.NodeId) is { IsReady: true })
+            ? Copies.First(other => state.Node(other.NodeId) is { IsReady: true })
             : copy;
         return run with
         {
@@ -67,7 +68,7 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
                 ?? FolderNode(state, run.Namespace, run.IsRestore ? run.Source : run.Volume, repository) ?? host.NodeId,
             Member = _member with
             {
-                Volume = copy.PlainName, Copies = [.. Copies.Take(MaxRecordedCopies).Select(one => one.Lineage)],
+                Volume = copy.PlainName, Copies = [.. Copies.Take(MaxRecordedCopies).Select(other => other.Lineage)],
             },
         };
     }
@@ -80,23 +81,23 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
         return run.IsRestore || Ready.Any(IsChosen) ? Copy! : throw NotReady(_member.Volume);
     }
 
-    /// <returns>the backup in the phase in which it begins again; null if the step's result stands</returns>
+    /// <returns>the backup in the phase from which it is retried; null if the step's result is final</returns>
     public BackupRun? Retry(ResticResult result)
     {
-        if (run.IsRestore || run.Phase == BackupPhase.Pruning || result.Error.Length == 0 || result.IsLocked
-            || result.Snapshot.Length > 0)
+        var hasDumpFailed = result is { Error.Length: > 0, IsLocked: false, Snapshot.Length: 0 };
+        if (run.IsRestore || run.Phase == BackupPhase.Pruning || !hasDumpFailed)
             return null;
-        var again = (run with { Warning = "" }).Warned($"member {_member.Volume}: {result.Error}");
+        var retry = (run with { Warning = "" }).Warned($"member {_member.Volume}: {result.Error}");
         // A small dump of any other member may only show that this member has not caught up.
-        var isPrimaryEmptied = result.IsEmptied && Running.Any(one => IsChosen(one) && one.IsPrimary);
+        var isPrimaryEmptied = result.IsEmptied && Running.Any(member => IsChosen(member) && member.IsPrimary);
         if (!isPrimaryEmptied && _member.Failed.Length + 1 < MaxTriedMembers && !Ready.All(IsChosen))
-            return again with
+            return retry with
             {
                 Phase = BackupPhase.Queued, NodeId = null,
                 Member = _member with { Failed = _member.Failed.Add(_member.Volume) },
             };
         return result.IsEmptied
-            ? again with { Phase = BackupPhase.Preparing, Member = _member with { Lineage = run.Id } }
+            ? retry with { Phase = BackupPhase.Preparing, Member = _member with { Lineage = run.Id } }
             : null;
     }
 
@@ -113,30 +114,30 @@ internal sealed class MemberRun(StateSnapshot state, BackupRun run)
     private string? ContinuedLineage(SnapshotHistory history)
     {
         var last = new BackupCatalog(state).Runs[run.Subject]
-            .Where(one => one is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
-            .MaxBy(one => one.PhaseStartedAt);
+            .Where(past => past is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
+            .MaxBy(past => past.PhaseStartedAt);
         if (last is { Member: { } earlier })
         {
             var lineage = last.IsRestore ? last.Lineage : earlier.Lineage;
-            return Running.Any(one => earlier.Copies.Contains(one.Copy.Lineage)) ? lineage : null;
+            return Running.Any(member => earlier.Copies.Contains(member.Copy.Lineage)) ? lineage : null;
         }
         return history.SnapshotsOf(run.Volume).LastOrDefault(history.IsOwn) is { } newest
-            && Running.Any(one => one.Copy.Meta.CreatedAt <= newest.Time)
+            && Running.Any(member => member.Copy.Meta.CreatedAt <= newest.Time)
                 ? SnapshotNames.LineageOf(newest)
                 : null;
     }
 
     private Candidate RestoreTarget()
     {
-        var probed = Running.Select(one => state.Service(one.Task.ServiceId)).OfType<Service>()
+        var probed = Running.Select(member => state.Service(member.Task.ServiceId)).OfType<Service>()
             .FirstOrDefault(service => ServiceOptions.Primary.Read(service.Spec.Labels) is not null);
         if (probed is null)
         {
             var wanted = _member.Volume.Length > 0 ? _member.Volume : run.Volume;
-            return Ready.FirstOrDefault(one => SlotTemplates.Matches(wanted, one.Copy.PlainName))
+            return Ready.FirstOrDefault(member => SlotTemplates.Matches(wanted, member.Copy.PlainName))
                 ?? throw NotReady(wanted);
         }
-        return Array.Find(Running, one => one.IsPrimary) ?? throw BackupRunException.Conflict(
+        return Array.Find(Running, member => member.IsPrimary) ?? throw BackupRunException.Conflict(
             "a dump is restored through the primary, but no task passes the role probe: see "
             + $"swarmnet service ps {probed.Spec.Name}{Namespaces.Flag(run.Namespace)}");
     }

@@ -3,7 +3,10 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Chooses the snapshot of a restore, and those of the volumes that are restored with it. Pure.</summary>
+/// <summary>
+/// Chooses the snapshot of a restore, and those of the volumes that are restored with it. A set is the snapshots taken
+/// during one stop of the tasks, and partners are its other volumes. Siblings are mounted by the same tasks. Pure.
+/// </summary>
 internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, SnapshotHistory history)
 {
     private readonly VolumeSiblings _siblings = new(state, run.Namespace);
@@ -12,6 +15,8 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
     public bool WarnsOfSiblings { get; init; } = true;
 
     private bool IsAlone => run.IsAlone || run.Source != run.Volume;
+
+    private BackupOwners Owners => history.Owners;
 
     /// <returns>the run with its snapshot, and then a new run for each other volume</returns>
     /// <exception cref="BackupRunException">no snapshot fits, or its set cannot be restored whole</exception>
@@ -32,9 +37,9 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         var partners = SnapshotNames.PartnersOf(snapshot).ToArray();
         var others = IsAlone ? [] : _siblings.Connected(run.Volume, partners.Contains);
         if (!IsAlone)
-            others = [.. others.Union(partners.Where(one => LacksLink(one) && history.Match(snapshot, one) is { }))];
+            others = [.. others.Union(partners.Where(name => LacksLink(name) && history.Match(snapshot, name) is { }))];
         if (!IsAlone && SnapshotNames.HasUnlistedPartners(snapshot))
-            throw Torn(snapshot, "the node cannot list all of them: upgrade it");
+            throw PartnerError(snapshot, "the node cannot list all of them: upgrade it");
         var first = run with
         {
             Snapshot = snapshot.Id,
@@ -49,14 +54,13 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         return [first, .. others.Select(volume => RunOf(volume, snapshot))];
     }
 
-    private static BackupRun AsFileRestore(BackupRun one) => one with
+    private static BackupRun AsFileRestore(BackupRun restore) => restore with
     {
         LoadsNewCopy = false, CopiesFiles = false, UsesScratchService = false,
-        Settings = one.Settings with { Command = [] },
+        Settings = restore.Settings with { Command = [] },
     };
 
-    /// <summary>Without their service and one of the two copies, only the snapshots show that they belong together.
-    /// </summary>
+    /// <summary>Only the snapshots link the two volumes, because their service and one of them are gone.</summary>
     private bool LacksLink(string partner)
     {
         string[] both = [run.Volume, partner];
@@ -65,7 +69,7 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
     }
 
     private ResticSnapshot Named() =>
-        history.SnapshotsOf(run.Source).Where(one => SnapshotNames.IsOf(one, run)).ToArray() switch
+        history.SnapshotsOf(run.Source).Where(s => SnapshotNames.IsOf(s, run)).ToArray() switch
         {
             [var only] => only,
             [] => throw BackupRunException.Conflict(
@@ -82,22 +86,14 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
     /// <summary>The default is a guess if other data may be newer. Only the user knows which is right.</summary>
     private void RequireClearChoice(ResticSnapshot chosen)
     {
-        var (owners, snapshots) = (history.Owners, history.SnapshotsOf(run.Source));
         var good = $"--snapshot {chosen.Id[..8]} for the data of {TimeOf(chosen)}";
-        var suspect = snapshots.SkipWhile(one => one.Id != chosen.Id).Skip(1)
-            .LastOrDefault(one => owners.RankOf(one) >= owners.RankOf(chosen) && history.IsSuspect(run.Source, one));
-        if (suspect is not null)
+        if (LaterSuspect(chosen) is { } suspect)
             throw BackupRunException.Conflict($"snapshot {suspect.Id[..8]} of {TimeOf(suspect)} "
                 + $"{history.FlawOf(run.Source, suspect)}. Add --snapshot {suspect.Id[..8]} to restore it, or {good}");
-        var rival = snapshots.LastOrDefault(one => owners.HasDiverged(one) && history.FlawOf(run.Source, one) is null
-            && owners.RankOf(one) < owners.RankOf(chosen) && (one.Time > chosen.Time || !owners.IsOwn(chosen)));
-        if (rival is not null)
+        if (RivalFromOriginal(chosen) is { } rival)
             throw BackupRunException.Conflict("the original of a restored cluster has continued its backups. Add "
                 + $"--snapshot {rival.Id[..8]} for the original's data of {TimeOf(rival)}, or {good}");
-        var other = snapshots.LastOrDefault(one => history.FlawOf(run.Source, one) is null
-            && SnapshotNames.OwnerOf(one) != SnapshotNames.OwnerOf(chosen)
-            && (owners.IsOfUnrelatedFork(chosen) || (owners.IsOfUnrelatedFork(one) && one.Time > chosen.Time)));
-        if (other is not null && !owners.IsOwn(chosen))
+        if (RivalAcrossFork(chosen) is { } other && !Owners.IsOwn(chosen))
             throw BackupRunException.Conflict("the newer snapshot is from a restored cluster, which may have been a "
                 + $"rehearsal. Add --snapshot {other.Id[..8]} for the data of {TimeOf(other)}, or {good}");
         if (NewerCopyThan(chosen) is { } copy)
@@ -105,6 +101,23 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
                 + $"backup. To use it, scale the service to 0, and run swarmnet volume reset --node {copy.NodeId} "
                 + $"--copy {copy.EngineName} {EngineNames.Arguments(copy.Name)}; or add {good}");
     }
+
+    private ResticSnapshot? LaterSuspect(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+        .SkipWhile(s => s.Id != chosen.Id).Skip(1)
+        .LastOrDefault(s => Owners.RankOf(s) >= Owners.RankOf(chosen) && history.IsSuspect(run.Source, s));
+
+    /// <summary>A good snapshot that the original cluster took after it was restored elsewhere.</summary>
+    private ResticSnapshot? RivalFromOriginal(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+        .Where(s => Owners.HasDiverged(s) && Owners.RankOf(s) < Owners.RankOf(chosen))
+        .LastOrDefault(s => IsGood(s) && (s.Time > chosen.Time || !Owners.IsOwn(chosen)));
+
+    /// <summary>A good snapshot of another cluster, where one of the two may come from a restore rehearsal.</summary>
+    private ResticSnapshot? RivalAcrossFork(ResticSnapshot chosen) => history.SnapshotsOf(run.Source)
+        .Where(s => IsGood(s) && SnapshotNames.OwnerOf(s) != SnapshotNames.OwnerOf(chosen))
+        .LastOrDefault(s =>
+            Owners.IsOfUnrelatedFork(chosen) || (Owners.IsOfUnrelatedFork(s) && s.Time > chosen.Time));
+
+    private bool IsGood(ResticSnapshot snapshot) => history.FlawOf(run.Source, snapshot) is null;
 
     /// <summary>A move or a failover leaves such a copy. It matters only when the current one lacks its data.</summary>
     private Volume? NewerCopyThan(ResticSnapshot snapshot)
@@ -129,16 +142,17 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
     private BackupRun RunOf(string volume, ResticSnapshot chosen)
     {
         if (state.Level < Formats.DataSafety)
-            throw Torn(chosen, "a manager runs an older version: upgrade it");
+            throw PartnerError(chosen, "a manager runs an older version: upgrade it");
         if (run.ForbiddenVolumes.Contains(volume))
-            throw Torn(chosen, $"you lack the host permissions of the tasks of volume {volume}");
+            throw PartnerError(chosen, $"you lack the host permissions of the tasks of volume {volume}");
         var listing = history.ListingOf(volume);
         if (listing is { Result.Error: { Length: > 0 } error })
-            throw Torn(chosen, $"the repository of volume {volume} cannot be read: {error}");
-        var match = history.Match(chosen, volume) ?? throw Torn(chosen, $"the snapshot of volume {volume} is missing");
+            throw PartnerError(chosen, $"the repository of volume {volume} cannot be read: {error}");
+        var match = history.Match(chosen, volume)
+            ?? throw PartnerError(chosen, $"the snapshot of volume {volume} is missing");
         if (state.Node(run.NodeId!.Value) is { } node
             && new RestoreTargets(state, run.Namespace, volume).ProblemOf(node) is { } problem)
-            throw Torn(chosen, problem);
+            throw PartnerError(chosen, problem);
         return AsFileRestore(run) with
         {
             Id = RunGroups.MemberId(run, volume), Meta = run.Meta with { Version = 0 }, Group = run.Id,
@@ -148,22 +162,22 @@ internal sealed class RestoreChoice(StateSnapshot state, BackupRun run, Snapshot
         };
     }
 
-    private BackupRunException Torn(ResticSnapshot snapshot, string reason) => BackupRunException.Conflict(
+    private BackupRunException PartnerError(ResticSnapshot snapshot, string reason) => BackupRunException.Conflict(
         $"snapshot {snapshot.Id[..8]} was saved together with other volumes, but {reason}. To restore only this "
         + $"volume, add --from {run.Volume}");
 
     private IEnumerable<string> WarningsOf(ResticSnapshot snapshot)
     {
-        if (history.Owners.RankOf(snapshot) == 0 && SnapshotNames.OwnerOf(snapshot) is { } other)
+        if (Owners.RankOf(snapshot) == 0 && SnapshotNames.OwnerOf(snapshot) is { } other)
             yield return $"snapshot {snapshot.Id[..8]} was taken by another cluster, {other}";
-        var own = BackupCatalog.ActiveCopies(state, run.Namespace, run.Source).Select(copy => copy.NodeId);
-        var silent = new PendingReports(state, default).Unreported.ExceptBy(own, node => node.Id).ToList();
-        if (silent.Count > 0 && run.Source == run.Volume)
+        var nodeIds = BackupCatalog.ActiveCopies(state, run.Namespace, run.Source).Select(copy => copy.NodeId);
+        var unreported = new PendingReports(state, default).Unreported.ExceptBy(nodeIds, node => node.Id).ToList();
+        if (unreported.Count > 0 && run.Source == run.Volume)
             yield return "a newer copy may be on a node that has not connected since the cluster was restored: "
-                + string.Join(", ", silent.Take(5).Select(node => node.Description.Hostname));
+                + string.Join(", ", unreported.Take(5).Select(node => node.Description.Hostname));
         if (!SnapshotNames.IsUndo(snapshot) && history.FlawOf(run.Source, snapshot) is { } flaw)
             yield return $"snapshot {snapshot.Id[..8]} {flaw}";
-        var newest = history.SnapshotsOf(run.Source).LastOrDefault(one => !SnapshotNames.IsUndo(one), snapshot);
+        var newest = history.SnapshotsOf(run.Source).LastOrDefault(s => !SnapshotNames.IsUndo(s), snapshot);
         if (run.Snapshot.Length == 0 && history.FlawOf(run.Source, newest) is { } reason)
             yield return $"the restored data is from {TimeOf(snapshot)}, "
                 + $"because the newest snapshot {reason}. To restore that one, add --snapshot {newest.Id[..8]}";

@@ -5,13 +5,13 @@ using Orchestrator.Control.Volumes.Moves;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The nodes that can take the restored copy of a volume. Pure.</summary>
-internal sealed class RestoreTargets(StateSnapshot state, string space, string volume)
+/// <summary>Selects the node for a restored volume. Siblings are the other volumes of the same tasks. Pure.</summary>
+internal sealed class RestoreTargets(StateSnapshot state, string ns, string volume)
 {
     /// <summary>Each trial runs the scheduler's filters on a changed state.</summary>
     private const int MaxTrials = 50;
 
-    private readonly VolumeSiblings _siblings = new(state, space);
+    private readonly VolumeSiblings _siblings = new(state, ns);
     private MoveGroup? _trial;
 
     /// <summary>Current specs decide: a task on a dead node may still have an outdated one.</summary>
@@ -20,26 +20,30 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
     /// <returns>the volume's own node if it is ready, else the best usable one; null if there is none</returns>
     public Node? Default() => Candidates().FirstOrDefault();
 
-    /// <summary>Best first, and lazy. Nodes that refuse the volume's tasks are returned only if all do.</summary>
+    /// <summary>
+    /// Returns the node of a restore in progress or of the volume, else that of a sibling, else a lazy ranking, best
+    /// first. Nodes that reject the volume's tasks are ranked only if all do.
+    /// </summary>
     /// <param name="planned">the number of restores that are about to be started on a node</param>
     public IEnumerable<Node> Candidates(Func<NodeId, int>? planned = null)
     {
-        var runs = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == space).ToArray();
-        var copies = BackupCatalog.ActiveCopies(state, space, volume);
+        var runs = state.All(StoredKinds.BackupRuns).Values.Where(run => run.Namespace == ns).ToArray();
+        var copies = BackupCatalog.ActiveCopies(state, ns, volume);
         string[] names = [volume, .. _siblings.Of(volume)];
         var restoring = runs.Where(run => run is { IsRestore: true, IsOver: false } && names.Contains(run.Volume))
             .Select(run => run.NodeId).OfType<NodeId>();
-        if (restoring.Concat(copies.Select(copy => copy.NodeId)).Select(state.Node)
-            .FirstOrDefault(node => node is { IsReady: true }) is { } own)
-            return [own];
+        var current = restoring.Concat(copies.Select(copy => copy.NodeId)).Select(state.Node)
+            .FirstOrDefault(node => node is { IsReady: true });
+        if (current is not null)
+            return [current];
         var usable = state.Nodes.Values.Where(node => ProblemOf(node) is null).ToList();
-        var ofSiblings = names.SelectMany(name => BackupCatalog.ActiveCopies(state, space, name))
+        var siblingNodes = names.SelectMany(name => BackupCatalog.ActiveCopies(state, ns, name))
             .Where(copy => copy.IsBound).Select(copy => copy.NodeId).ToHashSet();
-        if (usable.Find(node => ofSiblings.Contains(node.Id)) is { } shared)
+        if (usable.Find(node => siblingNodes.Contains(node.Id)) is { } shared)
             return [shared];
-        var withRestic = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
+        var provenNodes = runs.Where(run => run.Phase == BackupPhase.Succeeded).Select(run => run.NodeId).ToHashSet();
         var ranked = usable.OrderBy(node => !node.TakesTasks).ThenBy(node => planned?.Invoke(node.Id))
-            .ThenBy(node => !withRestic.Contains(node.Id))
+            .ThenBy(node => !provenNodes.Contains(node.Id))
             .ThenBy(node => state.TasksOn(node.Id).Count).Take(MaxTrials).ToList();
         return ranked.Exists(Accepts) ? ranked.Where(Accepts) : ranked;
 
@@ -48,7 +52,7 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
 
     /// <returns>why the volume's tasks could not follow it to the node now; null if they can, or are there</returns>
     public string? RefusalBy(Node node) =>
-        BackupCatalog.ActiveCopies(state, space, volume) is [var copy] && copy.NodeId != node.Id
+        BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] && copy.NodeId != node.Id
             ? (_trial ??= new MoveGroup(state, [copy], copy.Meta.UpdatedAt)).RefusalBy(node)
             : null;
 
@@ -76,9 +80,9 @@ internal sealed class RestoreTargets(StateSnapshot state, string space, string v
     private bool IsAtReplicaLimit(Service service, Node node)
     {
         var limit = service.Spec.Template.Placement?.MaxReplicasPerNode ?? 0;
-        if (limit == 0 || BackupCatalog.ActiveCopies(state, space, volume).Any(copy => copy.NodeId == node.Id))
+        if (limit == 0 || BackupCatalog.ActiveCopies(state, ns, volume).Any(copy => copy.NodeId == node.Id))
             return false;
-        var name = EngineNames.Of(space, volume);
+        var name = EngineNames.Of(ns, volume);
         var others = state.TasksOn(node.Id).Values
             .Where(task => task.ServiceId == service.Id && task.Desired <= TaskState.Running)
             .Select(task => task.Slot).Distinct()

@@ -2,7 +2,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The runs of volumes that are saved or restored together. They start and end as one. Pure.</summary>
+/// <summary>
+/// Groups the runs (backups or restores) of sibling volumes, which the same tasks use. They start and end together,
+/// and their snapshots form a set, in which the other volumes are a snapshot's partners. Pure.
+/// </summary>
 internal static class RunGroups
 {
     /// <summary>Each snapshot names its partners in tags.</summary>
@@ -27,18 +30,21 @@ internal static class RunGroups
     {
         if (members[0].IsRestore || SnapshotNames.KindOf(members[0]) != SnapshotNames.Stop)
             return null;
-        var (catalog, space) = (new BackupCatalog(state), members[0].Namespace);
+        var (catalog, ns) = (new BackupCatalog(state), members[0].Namespace);
         var names = Array.ConvertAll(members, member => member.Volume);
-        var siblings = new VolumeSiblings(state, space);
+        var siblings = new VolumeSiblings(state, ns);
         // The runs do not suffice: a restored cluster state lacks the later ones.
         var partners = names.Select(history.DefaultOf).OfType<ResticSnapshot>().SelectMany(SnapshotNames.PartnersOf)
             .ToArray();
         var ofRemovedService = partners.Where(name => !names.Append(name).SelectMany(siblings.ServicesOf).Any());
-        return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names).FirstOrDefault(name =>
-            catalog.PolicyOf(space, name) is { Settings.Consistency: BackupConsistency.Stop }
-            && BackupCatalog.ActiveCopies(state, space, name).Length <= 1
-            && (partners.Contains(name) || catalog.BackupsOf(space, name)
-                .Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 })));
+        return names.SelectMany(siblings.Of).Concat(ofRemovedService).Except(names)
+            .FirstOrDefault(name => CanJoin(name) && WasInSet(name));
+
+        bool CanJoin(string name) => catalog.PolicyOf(ns, name) is { Settings.Consistency: BackupConsistency.Stop }
+            && BackupCatalog.ActiveCopies(state, ns, name).Length <= 1;
+
+        bool WasInSet(string name) => partners.Contains(name)
+            || catalog.BackupsOf(ns, name).Any(run => run is { Phase: BackupPhase.Succeeded, Group.Length: > 0 });
     }
 
     /// <summary>
@@ -59,7 +65,7 @@ internal static class RunGroups
         return [.. siblings.Select(RunOf).Prepend(run).Select(member => member with { Group = run.Id })];
 
         BackupRun RunOf(string volume) => catalog.BackupsOf(run.Namespace, volume).FirstOrDefault(
-                one => one is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop })
+                next => next is { Phase: BackupPhase.Queued, Error: "", Settings.Consistency: BackupConsistency.Stop })
             ?? BackupScheduler.NewRun(catalog.PolicyOf(run.Namespace, volume)!, volume, MemberId(run, volume), now);
     }
 }

@@ -5,8 +5,9 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The changes that take a run and its group to the next phase. A hold changes in the same transaction as the phase.
-/// Pure; one instance for each decision.
+/// The changes that take a run (a backup or restore) and its group to the next phase. A copy is a volume's data on one
+/// node. A hold reserves a copy for the run, and changes in the same transaction as the phase. A lineage identifies
+/// the data, and changes when the volume starts over. Pure; one instance for each decision.
 /// </summary>
 internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {
@@ -40,7 +41,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         + $"backups need one copy for each name: name it {volume}-{BackupPolicy.SlotTemplate}";
 
     public ImmutableArray<Change> Wait(string reason) =>
-        [.. Members.Where(one => one.Waiting != reason).Select(one => Change.Update(one with { Waiting = reason }))];
+        [.. Members.Where(m => m.Waiting != reason).Select(m => Change.Update(m with { Waiting = reason }))];
 
     /// <param name="members">from <see cref="RunGroups.Form"/></param>
     public ImmutableArray<Change> Admit(BackupRun[] members)
@@ -70,7 +71,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
             : Enter(BackupPhase.Preparing, members.Select(member => member with { NodeId = node }));
     }
 
-    /// <summary>Once all runs of the group are in the phase <see cref="BackupPhase.Stopping"/>.</summary>
+    /// <summary>Call it once all runs of the group are in the phase <see cref="BackupPhase.Stopping"/>.</summary>
     public ImmutableArray<Change> StopTasks()
     {
         if (Members.Select(LossOf).FirstOrDefault(loss => loss is not null) is { } error)
@@ -113,21 +114,14 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     public ImmutableArray<Change> EndSaving() =>
         Members.All(member => member.Snapshot.Length > 0) ? Release(BackupPhase.Pruning, Members) : [];
 
-    /// <summary>After the step of the current phase has ended.</summary>
-    /// <param name="listings">of <see cref="StepPlan"/></param>
+    /// <summary>Advances the run after the restic step of its current phase has ended.</summary>
+    /// <param name="listings">from <see cref="StepPlan"/></param>
     public ImmutableArray<Change> After(ResticResult result, IReadOnlyList<VolumeSnapshots> listings)
     {
-        if (run.Member is not null && new MemberRun(state, run).Retry(result) is { } again)
-            return Enter(again.Phase, [again]);
+        if (run.Member is not null && new MemberRun(state, run).Retry(result) is { } retry)
+            return Enter(retry.Phase, [retry]);
         if (result.IsEmptied && ActiveOf(run) is [var emptied] && IsHeldBy(emptied, run))
-        {
-            // The backup begins again, as that of a replaced volume.
-            _draft.Put(emptied with { Origin = run.Id });
-            // The others of a set are under way, so a member only repeats its step.
-            return run.Group.Length > 0
-                ? Enter(run.Phase, [run.Warned(result.Error).Warned(ReplacedWarning(run))])
-                : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).Warned(result.Error)]);
-        }
+            return RestartAsReplaced(emptied, result.Error);
         var next = run.Phase == BackupPhase.Saving ? run with { Snapshot = result.Snapshot } : run;
         if (result.Note.Length > 0 && state.Level >= Formats.Version05)
             next = next with { Note = result.Note };
@@ -152,9 +146,9 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
 
         BackupRun Pruned(BackupRun member)
         {
-            var listed = listings.Where(one => one.Volume == member.Volume).SelectMany(one => one.Result.Snapshots);
-            var removed = result.Snapshots.IntersectBy(listed.Select(one => one.Id), one => one.Id)
-                .Select(one => new ResticSnapshot { Id = one.Id[..8], Time = one.Time });
+            var listed = listings.Where(item => item.Volume == member.Volume).SelectMany(item => item.Result.Snapshots);
+            var removed = result.Snapshots.IntersectBy(listed.Select(snapshot => snapshot.Id), snapshot => snapshot.Id)
+                .Select(snapshot => new ResticSnapshot { Id = snapshot.Id[..8], Time = snapshot.Time });
             return member.Warned(result.Warning) with { Removed = state.Level < Formats.Version05 ? [] : [.. removed] };
         }
     }
@@ -165,14 +159,24 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     /// </summary>
     public ImmutableArray<Change> Fail(string error) => run.Phase == BackupPhase.Pruning
         ? Release(BackupPhase.Succeeded,
-            Members.Select(one => one.Warned($"old snapshots were not removed: {error}") with { Error = "" }))
-        : Release(BackupPhase.Failed, Members.Select(one => one with { Error = error }));
+            Members.Select(m => m.Warned($"old snapshots were not removed: {error}") with { Error = "" }))
+        : Release(BackupPhase.Failed, Members.Select(m => m with { Error = error }));
 
     private static VolumeHold HoldOf(BackupRun member) => new()
     {
         Table = Table.BackupRuns, Operation = member.IsFirst ? member.Id : member.Group,
         Reason = member.IsRestore ? "being restored" : "being backed up",
     };
+
+    /// <summary>The data was emptied, so the backup starts again with a new lineage.</summary>
+    private ImmutableArray<Change> RestartAsReplaced(Volume emptied, string error)
+    {
+        _draft.Put(emptied with { Origin = run.Id });
+        // The other runs of a group are in progress, so a member only repeats its step.
+        return run.Group.Length > 0
+            ? Enter(run.Phase, [run.Warned(error).Warned(ReplacedWarning(run))])
+            : Enter(BackupPhase.Preparing, [(run with { Warning = "" }).Warned(error)]);
+    }
 
     private ImmutableArray<Change> AdmitInMember()
     {
@@ -222,52 +226,54 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
         var siblings = new VolumeSiblings(state, run.Namespace).SavedWith(ActiveOf(run)[0]);
         return siblings.Except(Members.Select(member => member.Volume)).Any()
             ? Release(
-                BackupPhase.Queued, Members.Select(one => one with { Group = "", StoppedAt = null, Warning = "" }))
+                BackupPhase.Queued, Members.Select(m => m with { Group = "", StoppedAt = null, Warning = "" }))
             : null;
     }
 
     private ImmutableArray<Change> BeginBackup(SnapshotHistory history)
     {
-        if (ActiveOf(run) is [var own] && RunGroups.MissingFrom(state, Members, history) is { } missing)
-            return Fail($"volume {missing} must be saved in the same stop, but is not on node {own.Hostname}: "
+        if (ActiveOf(run) is [var active] && RunGroups.MissingFrom(state, Members, history) is { } missing)
+            return Fail($"volume {missing} must be saved in the same stop, but is not on node {active.Hostname}: "
                 + "restore it, start its service, or remove its backup policy");
-        var (kind, catalog) = (SnapshotNames.KindOf(run), new BackupCatalog(state));
+        var catalog = new BackupCatalog(state);
         List<BackupRun> prepared = [];
         List<string> warnings = [];
         foreach (var member in run.Member is null ? Members : [new MemberRun(state, run).WithLineage(history)])
-        {
-            var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
-            if (listed.IsNewRepository
-                && catalog.BackupsOf(run.Namespace, member.Volume).Any(earlier =>
-                    earlier.Phase == BackupPhase.Succeeded
-                    && earlier.Settings.Repository.Location == repository.Location))
-                warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
-                    + "new one was created");
-            var lineage = "";
-            Volume?[] copies = run.Member is null ? [.. ActiveOf(member)] : [new MemberRun(state, member).Copy];
-            if (copies is [{ } copy])
-            {
-                lineage = member.AcceptsData ? copy.Lineage
-                    : history.LineageOf(member.Volume).Accepted(copy, repository);
-                if (lineage != copy.Lineage)
-                    warnings.Add(ReplacedWarning(member));
-                if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
-                    warnings.Add(unsaved);
-            }
-            var related = history.SnapshotsOf(member.Volume).Where(one => history.Owners.RankOf(one) > 0).ToList();
-            if (related is [.., var newest] && history.Owners.HasDiverged(newest))
-                warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
-                    + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
-            var parent = related.FindLast(one => SnapshotNames.KindOf(one) == kind);
-            prepared.Add(member with
-            {
-                Parent = parent?.Id ?? "", Lineage = lineage,
-                IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Level >= Formats.DataSafety,
-            });
-        }
+            prepared.Add(Prepare(member, history, catalog, warnings));
         return Enter(
-            kind == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
+            SnapshotNames.KindOf(run) == SnapshotNames.Stop ? BackupPhase.Precopying : BackupPhase.Saving,
             prepared.Select(member => member.Warned(string.Join("; ", warnings.Distinct()))));
+    }
+
+    /// <summary>Sets the parent snapshot and the lineage of one volume's backup, and adds its warnings.</summary>
+    private BackupRun Prepare(BackupRun member, SnapshotHistory history, BackupCatalog catalog, List<string> warnings)
+    {
+        var kind = SnapshotNames.KindOf(run);
+        var (repository, listed) = (member.Settings.Repository, history.ListingOf(member.Volume)!.Result);
+        if (listed.IsNewRepository && catalog.BackupsOf(run.Namespace, member.Volume).Any(earlier =>
+                earlier.Phase == BackupPhase.Succeeded && earlier.Settings.Repository.Location == repository.Location))
+            warnings.Add($"the repository with the earlier backups was not found at {repository.Location}, so a "
+                + "new one was created");
+        var lineage = "";
+        Volume?[] copies = run.Member is null ? [.. ActiveOf(member)] : [new MemberRun(state, member).Copy];
+        if (copies is [{ } copy])
+        {
+            lineage = member.AcceptsData ? copy.Lineage : history.LineageOf(member.Volume).Accepted(copy, repository);
+            if (lineage != copy.Lineage)
+                warnings.Add(ReplacedWarning(member));
+            if (kind != SnapshotNames.Dump && UnsavedData.WarningOf(state, copy) is { Length: > 0 } unsaved)
+                warnings.Add(unsaved);
+        }
+        var related = history.SnapshotsOf(member.Volume).Where(item => history.Owners.RankOf(item) > 0).ToList();
+        if (related is [.., var newest] && history.Owners.HasDiverged(newest))
+            warnings.Add("the cluster that this one was restored from still backs up to this repository: if this "
+                + "is a rehearsal, remove the policy; otherwise, stop the other cluster");
+        var parent = related.FindLast(snapshot => SnapshotNames.KindOf(snapshot) == kind);
+        return member with
+        {
+            Parent = parent?.Id ?? "", Lineage = lineage,
+            IsOnNetworkStorage = listed.IsOnNetworkStorage && state.Level >= Formats.DataSafety,
+        };
     }
 
     private static string ReplacedWarning(BackupRun member) => RunGroups.ErrorOf(member,
@@ -325,7 +331,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
     {
         var earlier = state.Volumes.StartingWith($"{EngineNames.Of(member.Namespace, member.Volume)}/")
             .Select(row => row.Value).FirstOrDefault(copy => IsHeldBy(copy, member) && IsReachable(copy)
-                && CopiesOf(member).Any(one => one.Key == copy.Key && one.IsStale));
+                && CopiesOf(member).Any(current => current.Key == copy.Key && current.IsStale));
         return earlier is null || state.Level < Formats.Version05 ? member : member with
         {
             Note = "to return to the earlier data, scale the service to 0, and run swarmnet volume reset "
@@ -371,7 +377,7 @@ internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTim
             tasks = phase == BackupPhase.Succeeded
                 ? DumpLoads.Complete(state, _draft, loading, now)
                 : DumpLoads.Undo(state, _draft, loading, now);
-        foreach (var copy in Members.SelectMany(one => CopiesOf(one).Where(copy => IsHeldBy(copy, one))).ToArray())
+        foreach (var copy in Members.SelectMany(m => CopiesOf(m).Where(copy => IsHeldBy(copy, m))).ToArray())
             VolumeHolds.Release(_draft, copy);
         return Enter(phase, run is { StoppedAt: { } stopped, Phase: not BackupPhase.Pruning }
             ? members.Select(member => member with { Downtime = now - stopped })

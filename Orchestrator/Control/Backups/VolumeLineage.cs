@@ -3,8 +3,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Tells the snapshots of a volume's accepted data from those taken after the volume was replaced, possibly by an empty
-/// one. Tags decide. The runs and the copy are evidence only where tags are missing, as before version 0.4. Pure.
+/// Distinguishes the snapshots of a volume's accepted data from those taken after the volume was replaced, possibly by
+/// an empty one. A lineage is an ID of the data that changes on replacement. Snapshot tags record it. The runs and the
+/// volume's copy are evidence only where tags are missing, as before version 0.4. Pure.
 /// </summary>
 internal sealed class VolumeLineage
 {
@@ -17,25 +18,31 @@ internal sealed class VolumeLineage
 
     /// <param name="snapshots">oldest first</param>
     public VolumeLineage(
-        StateSnapshot state, BackupCatalog catalog, string space, string volume,
+        StateSnapshot state, BackupCatalog catalog, string ns, string volume,
         ImmutableArray<ResticSnapshot> snapshots)
     {
         (_owners, _snapshots) = (new BackupOwners(state.Cluster!), snapshots);
-        _copy = BackupCatalog.ActiveCopies(state, space, volume) is [var copy] ? copy : null;
+        _copy = BackupCatalog.ActiveCopies(state, ns, volume) is [var copy] ? copy : null;
         _succeeded =
         [
-            .. catalog.Runs[BackupPolicy.KeyOf(space, volume)]
+            .. catalog.Runs[BackupPolicy.KeyOf(ns, volume)]
                 .Where(run => run is { Phase: BackupPhase.Succeeded, Lineage.Length: > 0 })
                 .OrderBy(run => run.PhaseStartedAt),
         ];
         _replaced =
         [
-            .. snapshots.Where(one => SnapshotNames.ReplacedLineageOf(one) is not null).Concat(ReplacedWithoutTags())
-                .Select(one => one.Id),
+            .. snapshots.Where(s => SnapshotNames.ReplacedLineageOf(s) is not null).Concat(ReplacedWithoutTags())
+                .Select(s => s.Id),
         ];
-        var (hadFiles, hasRelated) = (false, snapshots.Any(IsOwn));
-        // An acceptance in a rehearsal says nothing about this cluster's data.
-        foreach (var snapshot in snapshots.Where(one => !IsReplaced(one)))
+        MarkEmptied();
+    }
+
+    /// <summary>Marks each empty snapshot that follows one with files, until a user accepts the empty volume.</summary>
+    private void MarkEmptied()
+    {
+        var (hadFiles, hasRelated) = (false, _snapshots.Any(IsOwn));
+        // An acceptance by an unrelated cluster, such as a restore rehearsal, does not apply to this cluster's data.
+        foreach (var snapshot in _snapshots.Where(s => !IsReplaced(s)))
         {
             if (!SnapshotNames.IsEmpty(snapshot))
                 hadFiles = true;
@@ -47,7 +54,7 @@ internal sealed class VolumeLineage
     }
 
     private ResticSnapshot? LastAccepted =>
-        _snapshots.Where(one => !IsReplaced(one)).OrderBy(_owners.RankOf).LastOrDefault();
+        _snapshots.Where(s => !IsReplaced(s)).OrderBy(_owners.RankOf).LastOrDefault();
 
     public bool IsReplaced(ResticSnapshot snapshot) => _replaced.Contains(snapshot.Id);
 
@@ -74,28 +81,29 @@ internal sealed class VolumeLineage
 
     private bool IsOwn(ResticSnapshot snapshot) => _owners.RankOf(snapshot) > 0;
 
+    /// <summary>Whether the copy still has the data of a snapshot without a lineage tag.</summary>
     private bool Continues(Volume copy, ResticSnapshot untagged)
     {
-        if (!IsOwn(untagged) || _snapshots.Any(one => IsReplaced(one) && SnapshotNames.LineageOf(one) == copy.Lineage))
+        if (!IsOwn(untagged) || _snapshots.Any(s => IsReplaced(s) && SnapshotNames.LineageOf(s) == copy.Lineage))
             return false;
         return _succeeded is [.., var run] ? run.Lineage == copy.Lineage : copy.Meta.CreatedAt <= untagged.Time;
     }
 
     private IEnumerable<ResticSnapshot> ReplacedWithoutTags()
     {
-        var untagged = _snapshots.Where(one => !SnapshotNames.HasLineage(one)).ToList();
-        var warned = untagged.FindAll(one => _succeeded.Any(run => !run.IsRestore && SnapshotNames.IsOf(one, run)
+        var untagged = _snapshots.Where(s => !SnapshotNames.HasLineage(s)).ToList();
+        var warned = untagged.FindAll(s => _succeeded.Any(run => !run.IsRestore && SnapshotNames.IsOf(s, run)
             && ReleasedTexts.FoundReplacedVolume(run)));
         List<ResticSnapshot> found = [.. warned];
         // The runs cover only the newest snapshots of the replacement.
         if (warned.Count > 0 && _copy is { Origin: "" } && _succeeded[^1].Lineage != _copy.Lineage)
-            found.AddRange(untagged.Where(one => IsOwn(one) && one.Time > _copy.Meta.CreatedAt));
+            found.AddRange(untagged.Where(s => IsOwn(s) && s.Time > _copy.Meta.CreatedAt));
         // A later backup or restore has named the last accepted snapshot, which outlasts the runs.
         foreach (var later in _snapshots.DistinctBy(SnapshotNames.ReplacedLineageOf))
             found.AddRange(Between(SnapshotNames.ReplacedLineageOf(later), later.Time));
         return _copy is null ? found : found.Concat(Between(_copy.Lineage, _copy.Meta.CreatedAt));
 
         IEnumerable<ResticSnapshot> Between(string? lineage, DateTimeOffset end) =>
-            untagged.SkipWhile(one => SnapshotNames.LineageOf(one) != lineage).Skip(1).Where(one => one.Time < end);
+            untagged.SkipWhile(s => SnapshotNames.LineageOf(s) != lineage).Skip(1).Where(s => s.Time < end);
     }
 }

@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Certificates;
 
 internal enum CertificateState
 {
-    /// <summary>There is no certificate from the wanted source yet, and no attempt has failed.</summary>
+    /// <summary>There is no certificate from the desired source yet, and no attempt has failed.</summary>
     Pending,
 
     Valid,
@@ -24,15 +24,15 @@ internal enum CertificateState
     Unused,
 }
 
-/// <summary>What may be shown about a host's certificate.</summary>
+/// <summary>The public information about a host's certificate.</summary>
 internal sealed record CertificateStatus(string Host, CertificateState State)
 {
     public CertificateSource Source { get; init; }
 
-    /// <summary>Of the certificate that is served; empty if there is none.</summary>
+    /// <summary>The issuer of the served certificate; empty if there is none.</summary>
     public string Issuer { get; init; } = "";
 
-    /// <summary>Of the certificate that is served; null if there is none.</summary>
+    /// <summary>The expiry of the served certificate; null if there is none.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
     public string Error { get; init; } = "";
@@ -47,7 +47,7 @@ internal static class CertificateStatuses
     private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
 
     /// <param name="state">a namespace's view hides the certificates of other namespaces</param>
-    /// <param name="host">of a route with TLS</param>
+    /// <param name="host">the host of a route with TLS</param>
     public static CertificateStatus Of(StateSnapshot state, string host, DateTimeOffset now) =>
         state.All(StoredKinds.Certificates).GetValueOrDefault(host) is { } row && IsVisible(state, row)
             ? Of(row, now)
@@ -59,14 +59,20 @@ internal static class CertificateStatuses
         Issuer = row.Current?.Issuer ?? "",
         ExpiresAt = row.Current?.NotAfter,
         Error = row.Failure?.Error ?? "",
-        NextAttempt = row.Source == CertificateSource.None ? null
-            : row.Failure is { } failure ? failure.RetryAt
-            : row.Current?.Source == row.Source ? row.Current.RenewAt
-            : null,
+        NextAttempt = NextAttemptOf(row),
     };
 
     public static bool IsVisible(StateSnapshot state, DomainCertificate row) =>
         state.Scope is null || state.Scope == row.Namespace;
+
+    private static DateTimeOffset? NextAttemptOf(DomainCertificate row)
+    {
+        if (row.Source == CertificateSource.None)
+            return null;
+        if (row.Failure is { } failure)
+            return failure.RetryAt;
+        return row.Current is { } current && current.Source == row.Source ? current.RenewAt : null;
+    }
 
     private static CertificateState StateOf(DomainCertificate row, DateTimeOffset now)
     {

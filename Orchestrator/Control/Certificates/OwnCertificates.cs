@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Certificates;
 /// <summary>Certificates from the secrets that a service names, always in the service's namespace. Pure.</summary>
 internal static class OwnCertificates
 {
-    /// <summary>For each namespace, whatever the source.</summary>
+    /// <summary>The limit per namespace of hosts with a certificate from any source.</summary>
     public const int MaxHosts = 5000;
 
     private const int MaxChainLength = 6;
@@ -22,16 +22,11 @@ internal static class OwnCertificates
         var (hosts, mode) = (CertificateSources.HostsOf(spec).ToArray(), GatewayOptions.Tls.Of(spec));
         var names = GatewayOptions.Certificates.Of(spec);
         // A certificate that has expired since must not block unrelated updates.
-        if (hosts.Length == 0 || (state.In(spec.Namespace).ServiceNamed(spec.Name)?.Spec is { } old
-            && GatewayOptions.Tls.Of(old) == mode && GatewayOptions.Certificates.Of(old).SequenceEqual(names)
-            && CertificateSources.HostsOf(old).SequenceEqual(hosts)))
+        if (hosts.Length == 0 || IsUnchanged(state, spec, hosts))
             return null;
         if (!names.IsEmpty && mode != TlsMode.Auto)
             return "--domain-certificate requires --domain-tls auto: remove one of the two options";
-        if (mode != TlsMode.Off && state.In(spec.Namespace).Services.Values.Select(service => service.Spec)
-            .Where(other => !other.Name.Equals(spec.Name, StringComparison.OrdinalIgnoreCase)
-                && GatewayOptions.Domains.IsSet(other) && GatewayOptions.Tls.Of(other) != TlsMode.Off)
-            .SelectMany(CertificateSources.HostsOf).Union(hosts).Count() > MaxHosts)
+        if (mode != TlsMode.Off && HostsOfOtherServices(state, spec).Union(hosts).Count() > MaxHosts)
             return $"a namespace can have at most {MaxHosts} hosts with certificates: remove some, or use a wildcard";
         var files = FilesOf(state, spec);
         return FilesProblem(files, hosts, now ?? state.Events.NewestAt, allowsUnpaired: false)
@@ -57,8 +52,8 @@ internal static class OwnCertificates
             NamedBundle[] after = [.. before.Select(file => IsRotated(file) ? file with { Bundle = bundle } : file)];
             string[] hosts = [.. CertificateSources.HostsOf(service.Spec)];
             // A chain and a key in two secrets cannot change at once. The previous pair is served in between.
-            var isHalf = after.Length > 1 && (bundle.Keys.IsEmpty || bundle.Certificates.IsEmpty);
-            var problem = FilesProblem(after, hosts, now, isHalf, IsRotated)
+            var isPartial = after.Length > 1 && (bundle.Keys.IsEmpty || bundle.Certificates.IsEmpty);
+            var problem = FilesProblem(after, hosts, now, isPartial, IsRotated)
                 ?? hosts.Where(host => Covers(before, host) && !Covers(after, host))
                     .Select(host => $"the new certificate is not valid for {host}").FirstOrDefault()
                 ?? (after.All(file => file.Bundle is { Keys.IsEmpty: true }) ? "the private key is missing" : null);
@@ -75,6 +70,18 @@ internal static class OwnCertificates
     /// <summary>The certificate for the host that expires last, with its key and chain.</summary>
     public static OwnCertificate Find(StateSnapshot state, ServiceSpec spec, string host) =>
         Find(FilesOf(state, spec), host);
+
+    private static bool IsUnchanged(StateSnapshot state, ServiceSpec spec, string[] hosts) =>
+        state.In(spec.Namespace).ServiceNamed(spec.Name)?.Spec is { } old
+        && GatewayOptions.Tls.Of(old) == GatewayOptions.Tls.Of(spec)
+        && GatewayOptions.Certificates.Of(old).SequenceEqual(GatewayOptions.Certificates.Of(spec))
+        && CertificateSources.HostsOf(old).SequenceEqual(hosts);
+
+    private static IEnumerable<string> HostsOfOtherServices(StateSnapshot state, ServiceSpec spec) =>
+        state.In(spec.Namespace).Services.Values.Select(service => service.Spec)
+            .Where(other => !other.Name.Equals(spec.Name, StringComparison.OrdinalIgnoreCase)
+                && GatewayOptions.Domains.IsSet(other) && GatewayOptions.Tls.Of(other) != TlsMode.Off)
+            .SelectMany(CertificateSources.HostsOf);
 
     private static OwnCertificate Find(NamedBundle[] files, string host)
     {
@@ -95,6 +102,7 @@ internal static class OwnCertificates
                 ?? CertificateSources.WildcardProblem(host));
     }
 
+    /// <summary>Checks that each file is readable, matches a host, is within its validity, and has a key.</summary>
     private static string? FilesProblem(
         NamedBundle[] files, string[] hosts, DateTimeOffset now, bool allowsUnpaired,
         Func<NamedBundle, bool>? isChecked = null)
@@ -106,7 +114,7 @@ internal static class OwnCertificates
         foreach (var file in examined)
         {
             var leaves = hosts.SelectMany(host => LeavesOf(file, host)).Distinct().ToArray();
-            var names = file.Bundle!.Certificates.SelectMany(one => one.Names).Distinct().Take(5).ToArray();
+            var names = file.Bundle!.Certificates.SelectMany(cert => cert.Names).Distinct().Take(5).ToArray();
             if (leaves.Length == 0 && names.Length > 0)
                 return $"the certificate in secret {file.Name} is for {string.Join(", ", names)}, which matches none "
                     + "of the service's domains";
@@ -131,13 +139,15 @@ internal static class OwnCertificates
             .Select(file => $"the private key in secret {file.Name} matches none of the certificates").FirstOrDefault();
     }
 
-    private static string? ReadProblem(NamedBundle file) =>
-        file.Bundle is null ? $"secret {file.Name} not found: create it with 'swarmnet secret create {file.Name} FILE'"
-        : file.Bundle.Problem is { } problem ? $"secret {file.Name} {problem}"
-        : null;
+    private static string? ReadProblem(NamedBundle file) => file.Bundle switch
+    {
+        null => $"secret {file.Name} not found: create it with 'swarmnet secret create {file.Name} FILE'",
+        { Problem: { } problem } => $"secret {file.Name} {problem}",
+        _ => null,
+    };
 
     private static string KeyProblem(NamedBundle[] files, NamedBundle file) =>
-        files.Prepend(file).FirstOrDefault(one => one.Bundle is { Keys.IsEmpty: false }) is { } holder
+        files.Prepend(file).FirstOrDefault(other => other.Bundle is { Keys.IsEmpty: false }) is { } holder
             ? $"the private key in secret {holder.Name} does not match the certificate in secret {file.Name}"
             : $"the certificate in secret {file.Name} has no private key: append the key to the secret, or add it "
                 + "with another --domain-certificate";
@@ -151,7 +161,7 @@ internal static class OwnCertificates
     private static bool Covers(NamedBundle[] files, string host) => files.Any(file => LeavesOf(file, host).Any());
 
     private static IEnumerable<PemCertificate> LeavesOf(NamedBundle file, string host) =>
-        (file.Bundle?.Certificates ?? []).Where(one => one.Names.Any(name => DomainName.Covers(name, host)));
+        (file.Bundle?.Certificates ?? []).Where(cert => cert.Names.Any(name => DomainName.Covers(name, host)));
 
     private static PemKey? KeyOf(NamedBundle[] files, PemCertificate leaf) =>
         files.SelectMany(file => file.Bundle?.Keys ?? []).FirstOrDefault(key => key.PublicKey == leaf.PublicKey);
@@ -159,12 +169,16 @@ internal static class OwnCertificates
     /// <summary>Without the root, which clients already have.</summary>
     private static List<PemCertificate> IssuersOf(NamedBundle[] files, PemCertificate leaf)
     {
-        var pool = files.SelectMany(file => file.Bundle?.Certificates ?? []).Where(one => one.Subject != one.Issuer)
+        var pool = files.SelectMany(file => file.Bundle?.Certificates ?? []).Where(cert => cert.Subject != cert.Issuer)
             .ToArray();
         var chain = new List<PemCertificate>();
-        for (var last = leaf; chain.Count < MaxChainLength && Array.Find(
-            pool, one => one.Subject == last.Issuer && !chain.Contains(one)) is { } issuer; last = issuer)
+        var last = leaf;
+        while (chain.Count < MaxChainLength
+            && Array.Find(pool, cert => cert.Subject == last.Issuer && !chain.Contains(cert)) is { } issuer)
+        {
             chain.Add(issuer);
+            last = issuer;
+        }
         return chain;
     }
 

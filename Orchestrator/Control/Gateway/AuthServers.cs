@@ -6,8 +6,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Resolves the addresses of forward authentication. A proxy can reach every task, and passes a refusal's body to the
-/// client, so the limits of namespaces and allow-lists are enforced here. Pure.
+/// Resolves the forward authentication server of a service, its "user". A proxy can reach every task, and passes a
+/// denial's body to the client, so the limits of namespaces and allow-lists are enforced here. Pure.
 /// </summary>
 internal static class AuthServers
 {
@@ -17,11 +17,11 @@ internal static class AuthServers
     public static (AuthServer? Server, string? Problem) Resolve(StateSnapshot state, Service user, AuthAddress address)
     {
         state = state.Unscoped;
-        var space = SpaceOf(user, address);
-        var (service, port) = Find(state.In(space), address);
+        var ns = NamespaceOf(user, address);
+        var (service, port) = Find(state.In(ns), address);
 
         // One message, so that it does not reveal which services the other namespace has.
-        if (space != user.Namespace && (service is null || !ShareNetwork(state, user, service)))
+        if (ns != user.Namespace && (service is null || !ShareNetwork(state, user, service)))
             return (null, $"no service {address.Name} of namespace {address.Namespace} shares a network with this "
                 + "service: attach both to a shared network");
         if (service is null)
@@ -52,19 +52,19 @@ internal static class AuthServers
     }
 
     /// <summary>Checks new addresses in other namespaces. A stack may create its own server later.</summary>
-    public static string? Refusal(StateSnapshot state, Service wanted, Service? old) =>
+    public static string? Refusal(StateSnapshot state, Service desired, Service? old) =>
     (
-        from address in GatewayOptions.AuthAddressesOf(wanted.Spec.Labels)
+        from address in GatewayOptions.AuthAddressesOf(desired.Spec.Labels)
             .Except(GatewayOptions.AuthAddressesOf(old?.Spec.Labels ?? StringMap.Empty))
-        let space = SpaceOf(wanted, address)
-        where space != wanted.Namespace
-        let service = Find(state.Unscoped.In(space), address).Service
-        where service is null || !ShareNetwork(state.Unscoped, wanted, service)
-        select $"--domain-forward-auth: {Resolve(state, wanted, address).Problem}").FirstOrDefault();
+        let ns = NamespaceOf(desired, address)
+        where ns != desired.Namespace
+        let service = Find(state.Unscoped.In(ns), address).Service
+        where service is null || !ShareNetwork(state.Unscoped, desired, service)
+        select $"--domain-forward-auth: {Resolve(state, desired, address).Problem}").FirstOrDefault();
 
     public static bool IsServer(StateSnapshot state, ServiceId id) => LinksOf(state).Contains(id);
 
-    /// <summary>In all namespaces.</summary>
+    /// <summary>The services of all namespaces that authenticate through this server.</summary>
     public static IEnumerable<Service> UsersOf(StateSnapshot state, ServiceId server) =>
         LinksOf(state)[server].Where(link => !link.IsEarlier).Select(link => link.User).Distinct()
             .Select(id => state.Unscoped.Service(id)!);
@@ -101,35 +101,35 @@ internal static class AuthServers
 
     private static ServiceId IdOf(Service service) => service.Id;
 
-    /// <summary>Those that <see cref="ServedSpecs"/> may hold. Tasks must not affect the cached links.</summary>
+    /// <summary>The addresses that <see cref="ServedSpecs"/> may retain. Tasks must not affect the cache.</summary>
     private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service user) =>
         state.Claims.ContainsKey(RouteClaims.OnEarlierRules + user.Key)
             ? state.RevisionsOf(user.Id).Select(revision => revision.Spec.Labels)
                 .Append(user.FormerRoutes?.Labels ?? StringMap.Empty).SelectMany(GatewayOptions.AuthAddressesOf)
             : [];
 
-    private static string SpaceOf(Service user, AuthAddress address) =>
+    private static string NamespaceOf(Service user, AuthAddress address) =>
         address.Namespace is null ? user.Namespace : Namespaces.ToStored(address.Namespace);
 
-    private static (Service? Service, int Port) Find(StateSnapshot space, AuthAddress address)
+    private static (Service? Service, int Port) Find(StateSnapshot view, AuthAddress address)
     {
         if (!address.IsServiceName)
-            return (space.ServiceNamed(address.Name), address.Port);
-        var names = space.All(StoredKinds.ServiceNames).Values.Select(name => name.Spec)
+            return (view.ServiceNamed(address.Name), address.Port);
+        var names = view.All(StoredKinds.ServiceNames).Values.Select(name => name.Spec)
             .Where(name => name.DnsName.Equals(address.Name, StringComparison.OrdinalIgnoreCase));
         if (names.ToArray() is not [{ Services: [var only] } spec])
             return default;
-        var port = spec.Ports.IsEmpty || spec.Headless
-            ? address.Port
-            : spec.Ports.FirstOrDefault(one => (one.Protocol, one.Port) == (PortProtocol.Tcp, address.Port))
-                ?.TargetPort;
-        return port is null ? default : (space.ServiceNamed(only), port.Value);
+        if (spec.Ports.IsEmpty || spec.Headless)
+            return (view.ServiceNamed(only), address.Port);
+        var port = spec.Ports.FirstOrDefault(entry => (entry.Protocol, entry.Port) == (PortProtocol.Tcp, address.Port))
+            ?.TargetPort;
+        return port is null ? default : (view.ServiceNamed(only), port.Value);
     }
 
     /// <summary>Each namespace's view lacks the networks that are no longer shared with it.</summary>
-    private static bool ShareNetwork(StateSnapshot state, Service one, Service other) =>
-        state.In(one.Namespace).NetworksOf(one.Spec).Where(network => !network.Spec.Ingress)
-            .IntersectBy(state.In(other.Namespace).NetworksOf(other.Spec).Select(own => own.Id), own => own.Id).Any();
+    private static bool ShareNetwork(StateSnapshot state, Service user, Service server) =>
+        state.In(user.Namespace).NetworksOf(user.Spec).Where(network => !network.Spec.Ingress)
+            .IntersectBy(state.In(server.Namespace).NetworksOf(server.Spec).Select(n => n.Id), n => n.Id).Any();
 
     private sealed record Link(ServiceId User, string Url, AuthServer Server, bool IsEarlier);
 }

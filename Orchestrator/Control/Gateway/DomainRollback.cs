@@ -33,6 +33,7 @@ internal static class DomainRollback
         return CanBeEnforced(state, fitted) ? fitted : With(fitted, last, GatewayRules.DependsOnProxy);
     }
 
+    /// <summary>Restores the earlier target ports and backend TLS options, but keeps the current routes.</summary>
     private static ServiceSpec WithPorts(ServiceSpec spec, ServiceSpec last)
     {
         var domains = GatewayOptions.Domains;
@@ -49,11 +50,13 @@ internal static class DomainRollback
         var routes = ItemsOf(spec);
         var restored = Array.ConvertAll(
             routes, item => earlier[domains.Type.ItemKey!(item)].FirstOrDefault() ?? WithEarlierPort(item));
-        return restored.SequenceEqual(routes) ? spec
-            : restored.SequenceEqual(ItemsOf(last)) ? With(spec, last, label => label == domains.Label)
+        if (restored.SequenceEqual(routes))
+            return spec;
+        return restored.SequenceEqual(ItemsOf(last))
+            ? With(spec, last, label => label == domains.Label)
             : spec with { Labels = spec.Labels.SetItem(domains.Label, string.Join(',', restored)) };
 
-        string[] ItemsOf(ServiceSpec one) => OptionTypes.SplitItems(domains.TextIn(one)!, allowsCommas: false);
+        string[] ItemsOf(ServiceSpec source) => OptionTypes.SplitItems(domains.TextIn(source)!, allowsCommas: false);
 
         string WithEarlierPort(string item)
         {
@@ -74,8 +77,8 @@ internal static class DomainRollback
     /// <summary>All traffic of the tasks must pass the router.</summary>
     private static bool CanBeEnforced(StateSnapshot state, ServiceSpec spec) =>
         !OptionRules.Active(spec).Any(NetworkPolicyOptions.All.Contains)
-        || (state.NetworksOf(spec) is { IsEmpty: false } carried
-            && spec.Template.Networks.All(one => carried.Any(network => network.Id.Value == one.Network)));
+        || (state.NetworksOf(spec) is { IsEmpty: false } routed
+            && spec.Template.Networks.All(joined => routed.Any(network => network.Id.Value == joined.Network)));
 
     private static bool IsPolicy(string label) =>
         ServiceOptions.Find(label) is { } option && NetworkPolicyOptions.All.Contains(option);

@@ -48,8 +48,10 @@ internal static class DomainSecrets
             ? $"service {user.Spec.Name} uses this secret as its htpasswd file: {problem}"
             : null;
 
-    private static string? ContentProblem(Secret secret) => secret.IsTemplate
-        ? "a template is expanded only for tasks: store the file without a template driver"
-        : secret.Driver is not null ? "a driver provides values only to tasks: use a secret with stored data"
-        : HtpasswdFile.Problem(secret.Data.Span);
+    private static string? ContentProblem(Secret secret) => secret switch
+    {
+        { IsTemplate: true } => "a template is expanded only for tasks: store the file without a template driver",
+        { Driver: not null } => "a driver provides values only to tasks: use a secret with stored data",
+        _ => HtpasswdFile.Problem(secret.Data.Span),
+    };
 }

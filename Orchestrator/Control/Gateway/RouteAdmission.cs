@@ -10,10 +10,10 @@ internal sealed record RouteRefusal(string Message, bool IsConflict = false, str
 /// <summary>Decides whether a service may have its domains and HTTP options. Pure.</summary>
 internal static class RouteAdmission
 {
-    /// <summary>Browsers give up after about 20.</summary>
+    /// <summary>Browsers stop after about 20 redirects.</summary>
     private const int MaxRedirects = 10;
 
-    /// <param name="wanted">new, or the stored one with another spec; with resolved networks and secrets</param>
+    /// <param name="wanted">the new or updated service, with resolved networks and secrets</param>
     public static RouteRefusal? Check(StateSnapshot state, Service wanted)
     {
         var (spec, old) = (wanted.Spec, state.Unscoped.Service(wanted.Id));
@@ -48,7 +48,7 @@ internal static class RouteAdmission
             return null;
         if (RouteIndex.Of(state).PublishersOf(gateway).FirstOrDefault() is not { } other)
             return GatewayNodes.HostPortConflict(state, gateway, state.Nodes.Values);
-        var owner = other is StandaloneContainer one ? $"container {one.Name}" : $"service {other.UniqueName}";
+        var owner = other is StandaloneContainer found ? $"container {found.Name}" : $"service {other.UniqueName}";
         return $"the gateway needs port {GatewayPorts.CollisionOf(other, gateway)}, but {owner} publishes it: remove "
             + "the published port first, or choose another port";
     }
@@ -69,7 +69,7 @@ internal static class RouteAdmission
 
     private static RouteRefusal? CheckRoutes(StateSnapshot state, Service wanted)
     {
-        // It would keep all other namespaces from every name directly under that label.
+        // Such a wildcard would block all other namespaces from every name directly under that top-level domain.
         if (wanted.Namespace.Length > 0 && GatewayOptions.RoutesOf(wanted.Spec)
             .FirstOrDefault(route => route.Host.Split('.') is ["*", _]) is { } broad)
             return new($"the wildcard {broad.Host} covers a whole top-level domain, which only the namespace "
@@ -84,10 +84,7 @@ internal static class RouteAdmission
     {
         var other = conflict.Other as Service;
         var name = other is not null && other.Namespace == wanted.Namespace ? other.Spec.Name : null;
-        var owner = name is not null ? $"service {name}"
-            : conflict.Other is not StandaloneContainer container ? "a service of another namespace"
-            : wanted.Namespace.Length > 0 ? "a standalone container"
-            : $"container {container.Name} on node {state.Node(container.NodeId)?.Description.Hostname}";
+        var owner = name is not null ? $"service {name}" : DescribeForeign(state, wanted, conflict);
         var gateway = GatewayPorts.PlacementOf(state);
         var (nodes, alternative) = gateway.Constraints.IsEmpty
             ? ("every node", "move the gateway to other ports or nodes (see swarmnet gateway update --help)")
@@ -110,12 +107,22 @@ internal static class RouteAdmission
         }, IsConflict: true, name);
     }
 
+    /// <summary>Only a service of the default namespace learns the name of a conflicting container.</summary>
+    private static string DescribeForeign(StateSnapshot state, Service wanted, RouteConflict conflict)
+    {
+        if (conflict.Other is not StandaloneContainer container)
+            return "a service of another namespace";
+        return wanted.Namespace.Length > 0
+            ? "a standalone container"
+            : $"container {container.Name} on node {state.Node(container.NodeId)?.Description.Hostname}";
+    }
+
     /// <summary>Follows each redirect as a request for <c>/</c> would, also through other services.</summary>
     private static string? LoopOf(RouteIndex index, Service wanted)
     {
         if (!GatewayOptions.Redirects.IsSet(wanted.Spec))
             return null;
-        var own = GatewayOptions.RoutesOf(wanted.Spec).Where(route => route.Path.Length == 0)
+        var rootRoutes = GatewayOptions.RoutesOf(wanted.Spec).Where(route => route.Path.Length == 0)
             .ToDictionary(route => route.Host, StringComparer.Ordinal);
         foreach (var start in GatewayOptions.RoutesOf(wanted.Spec).Where(route => route.RedirectTo.Length > 0))
         {
@@ -133,7 +140,7 @@ internal static class RouteAdmission
         HttpRoute? Match(string host) =>
             Exact(host) ?? (host.Split('.', 2) is [_, var parent] ? Exact($"*.{parent}") : null);
 
-        HttpRoute? Exact(string host) => own.GetValueOrDefault(host)
+        HttpRoute? Exact(string host) => rootRoutes.GetValueOrDefault(host)
             ?? (index.OwnerOf(host, "") is { } other && other.Id != wanted.Id
                 ? GatewayOptions.RoutesOf(other.Spec).First(route => route.Host == host && route.Path.Length == 0)
                 : null);

@@ -6,12 +6,13 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Moves a route to another service of a stack only when that service is ready. The specs change at once. The new owner
-/// has <see cref="Service.PendingRoutes"/>, and the old one <see cref="Service.FormerRoutes"/>. Pure.
+/// Moves a route to another service of a stack only when that service is ready. The specs change at once. Until the
+/// takeover, the new owner lists the route in <see cref="Service.PendingRoutes"/>, and the old one still serves it
+/// from <see cref="Service.FormerRoutes"/>. A route's name is its host and path. Pure.
 /// </summary>
 internal static class RouteTakeovers
 {
-    /// <summary>Frees the routes of a service that is to be pruned, so that another one can claim them.</summary>
+    /// <summary>Frees the routes of a service that is to be pruned, so that another service can use them.</summary>
     public static IEnumerable<Change> Release(StateSnapshot state, Service service, DateTimeOffset now)
     {
         var labels = service.Spec.Labels.RemoveRange(OptionsOf(service.Spec).Keys);
@@ -31,9 +32,10 @@ internal static class RouteTakeovers
             .ToDictionary(old => old.Id, old => old with { Spec = Served(before, old) });
         var servers = served.Values.SelectMany(old => NamesOf(old.Spec), (old, name) => (name, old.Id))
             .ToLookup(pair => pair.name, pair => pair.Id, StringComparer.Ordinal);
-        var owners = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
+        var newRoutes = services.SelectMany(service => NamesOf(service.Spec)).ToHashSet(StringComparer.Ordinal);
         var pending = services.ToDictionary(service => service.Id, service => GatewayOptions.RoutesOf(service.Spec)
-            .Where(route => IsServedByOther(route, service.Id)).ToList());
+            .Where(route => IsServedByOther(before, after, servers, route, service.Id)).ToList());
+        // By service: the pending routes whose requests it still receives through a shorter path or a wildcard.
         var covered = (
             from route in pending.Values.SelectMany(routes => routes)
             let wider = Matching(route).FirstOrDefault(servers.Contains)
@@ -48,33 +50,34 @@ internal static class RouteTakeovers
                 yield return Change.Update(service with { PendingRoutes = names, FormerRoutes = former });
         }
 
-        // A longer path or an exact host also takes requests from a service that keeps its own route.
-        bool IsServedByOther(HttpRoute route, ServiceId owner)
-        {
-            var name = Matching(route).FirstOrDefault(other => servers.Contains(other)
-                || RouteIndex.Of(before).OwnerOf(HostOf(other), PathOf(other)) is { PendingRoutes.IsEmpty: true });
-            if (name is null || servers[name].Contains(owner))
-                return false;
-            return name == GatewayOptions.NameOf(route)
-                ? servers.Contains(name)
-                : RouteIndex.Of(after).OwnerOf(HostOf(name), PathOf(name)) is not null;
-        }
-
         FormerRoutes? FormerOf(Service old, Service service)
         {
             var isPruned = !GatewayOptions.Domains.IsSet(service.Spec) && !requested.Contains(service.Spec.Name);
             var routes = GatewayOptions.RoutesOf(old.Spec).ExceptBy(NamesOf(service.Spec), GatewayOptions.NameOf)
-                .Where(route => isPruned || owners.Contains(GatewayOptions.NameOf(route))).ToList();
+                .Where(route => isPruned || newRoutes.Contains(GatewayOptions.NameOf(route))).ToList();
             if (routes.Count == 0 && !covered.Contains(service.Id))
                 return null;
             // Nodes no longer detect the port of a service whose spec does not need it.
             var port = TargetPorts.IsNeeded(service.Spec) ? 0 : InferredPortOf(before, old);
             return new FormerRoutes
             {
-                Routes = [.. routes.Select(one => one is { Port: 0, RedirectTo: "" } ? one with { Port = port } : one)],
+                Routes = [.. routes.Select(r => r is { Port: 0, RedirectTo: "" } ? r with { Port = port } : r)],
                 Labels = OptionsOf(old.Spec), Covered = [.. covered[service.Id]], IsPruned = isPruned,
             };
         }
+    }
+
+    /// <summary>A longer path or an exact host also takes requests from a service that keeps its own route.</summary>
+    private static bool IsServedByOther(
+        StateSnapshot before, StateSnapshot after, ILookup<string, ServiceId> servers, HttpRoute route, ServiceId owner)
+    {
+        var name = Matching(route).FirstOrDefault(other => servers.Contains(other)
+            || RouteIndex.Of(before).OwnerOf(HostOf(other), PathOf(other)) is { PendingRoutes.IsEmpty: true });
+        if (name is null || servers[name].Contains(owner))
+            return false;
+        return name == GatewayOptions.NameOf(route)
+            ? servers.Contains(name)
+            : RouteIndex.Of(after).OwnerOf(HostOf(name), PathOf(name)) is not null;
     }
 
     /// <summary>The spec without the routes that are pending, and with the former ones that it still serves.</summary>
@@ -148,7 +151,7 @@ internal static class RouteTakeovers
     private static bool Listens(ServiceRollout rollout) =>
         rollout.Tasks.TrueForAll(task => !task.Status.Serves || task.Status.Detected is { Listening.IsEmpty: false });
 
-    /// <summary>A service without domains of its own also serves the routes that nobody has taken.</summary>
+    /// <summary>A service without domains of its own also serves its former routes that have no owner.</summary>
     private static IEnumerable<HttpRoute> FormerRoutesOf(StateSnapshot state, Service service) =>
         (service.FormerRoutes?.Routes ?? []).Where(route =>
             RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is { } owner

@@ -14,17 +14,20 @@ internal static class TargetPorts
     public static bool IsNeeded(ServiceSpec spec) =>
         GatewayOptions.Domains.Of(spec).Any(static route => route.Port == 0);
 
-    /// <summary>Only the nodes can find the port.</summary>
+    /// <summary>The spec does not determine the port, so nodes must detect it.</summary>
     public static bool NeedsDetection(ServiceSpec spec) => IsNeeded(spec) && Declared(spec) == 0;
 
     /// <summary>The same for all tasks of one revision.</summary>
-    public static PortDetection DetectionOf(Service? service, ulong revision) =>
-        service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty ? PortDetection.None
-        : !NeedsDetection(service.Spec) ? PortDetection.Observed
-        // Not in a rollback, which must also restore tasks whose port was never clear.
-        : revision == service.TemplateRevision
-            && service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused } ? PortDetection.Required
-        : PortDetection.Reported;
+    public static PortDetection DetectionOf(Service? service, ulong revision)
+    {
+        if (service is null || GatewayOptions.Domains.Of(service.Spec).IsEmpty)
+            return PortDetection.None;
+        if (!NeedsDetection(service.Spec))
+            return PortDetection.Observed;
+        // Not required in a rollback, which must also restore tasks whose port was never clear.
+        var isUpdating = service.UpdateStatus is { State: UpdateState.Updating or UpdateState.Paused };
+        return isUpdating && revision == service.TemplateRevision ? PortDetection.Required : PortDetection.Reported;
+    }
 
     /// <summary>A task whose port is remembered does not wait for the detection.</summary>
     public static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) =>
@@ -41,12 +44,13 @@ internal static class TargetPorts
         ];
 
     /// <summary>The ports on which a new task should listen before it receives requests.</summary>
-    public static ImmutableArray<int> Expected(StateSnapshot state, Service service) =>
-        Remembered(state, service, service.TemplateRevision) is > 0 and var port
-            ? AllDeclared(service.Spec).Add(port)
-            : AllDeclared(service.Spec);
+    public static ImmutableArray<int> Expected(StateSnapshot state, Service service)
+    {
+        var port = Remembered(state, service, service.TemplateRevision);
+        return port > 0 ? AllDeclared(service.Spec).Add(port) : AllDeclared(service.Spec);
+    }
 
-    /// <summary>For a service that is scaled to zero: a held request would otherwise wait for the detection.</summary>
+    /// <summary>Saved when scaling to zero, so that a queued request need not wait for the detection.</summary>
     /// <returns>null unless the port is known only from the sockets of the current tasks</returns>
     public static RememberedPort? ToRemember(StateSnapshot state, Service service) =>
     (
@@ -74,9 +78,12 @@ internal static class TargetPorts
         if (!IsNeeded(service.Spec))
             return 0;
         if (task.Revision == service.TemplateRevision)
-            return Declared(service.Spec) is > 0 and var port ? port
-                : task.Status.Detected is null ? Remembered(state, service, task.Revision)
-                : Detected(state, task);
+        {
+            var declared = Declared(service.Spec);
+            if (declared > 0)
+                return declared;
+            return task.Status.Detected is null ? Remembered(state, service, task.Revision) : Detected(state, task);
+        }
         var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
         int[] candidates =
         [
@@ -97,12 +104,12 @@ internal static class TargetPorts
         var earlier = ServedSpecs.LastOf(state, service.Id, task.Revision);
         if (!GatewayOptions.Domains.IsSet(earlier) || ReferenceEquals(earlier, service.Spec))
             return [];
-        var (routes, own) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(earlier));
+        var (routes, earlierRoutes) = (GatewayOptions.Domains.Of(service.Spec), GatewayOptions.Domains.Of(earlier));
         var inferred = Of(state, service with { Spec = earlier }, task);
         var targets = ImmutableArray.CreateBuilder<RouteTarget>();
         foreach (var route in routes)
         {
-            if (Counterpart(route, routes, own) is not { } old)
+            if (Counterpart(route, routes, earlierRoutes) is not { } old)
                 continue;
             var (port, usesTls) = (old.Port > 0 ? old.Port : inferred, UsesTls(earlier, old));
             if (port > 0 && (port != (route.Port > 0 ? route.Port : Of(state, service, task))
@@ -116,8 +123,8 @@ internal static class TargetPorts
     }
 
     /// <summary>
-    /// The earlier route whose port the old tasks have for these requests. A new route follows another one with its
-    /// port. If the version has only that port, it stands for the only port of the earlier version.
+    /// The earlier route whose port the old tasks use for these requests: the one of the same name, else that of
+    /// another route with the same port. If both versions have a single port, any earlier route matches.
     /// </summary>
     /// <returns>null if the route adds a port, on which the old tasks may listen too</returns>
     public static HttpRoute? Counterpart(
@@ -136,8 +143,8 @@ internal static class TargetPorts
     /// </summary>
     private static IEnumerable<int> Listening(StateSnapshot state, ServiceTask task) =>
         ListeningByRevision.GetValue(state.TasksOf(task.ServiceId), static tasks => tasks.Values
-            .Where(one => one.Status.State == TaskState.Running)
-            .SelectMany(one => (one.Status.Detected?.Listening ?? []).Select(port => (one.Revision, Port: port)))
+            .Where(t => t.Status.State == TaskState.Running)
+            .SelectMany(t => (t.Status.Detected?.Listening ?? []).Select(port => (t.Revision, Port: port)))
             .Distinct().Order()
             .ToLookup(pair => pair.Revision, pair => pair.Port))[task.Revision];
 

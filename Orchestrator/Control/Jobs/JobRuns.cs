@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Jobs;
 internal static class JobRuns
 {
     /// <summary>A run that is overdue by more than this was missed: there was no leader at its time.</summary>
-    private static readonly TimeSpan OnTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxLateness = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan ExpiryRetry = TimeSpan.FromMinutes(1);
 
@@ -25,7 +25,7 @@ internal static class JobRuns
         var (job, now) = (new JobStatus(), service.Meta.CreatedAt);
         return ServiceOptions.Schedule.Of(service.Spec).Length > 0
             ? job with { ScheduledUpTo = now }
-            : With(job, service.TemplateRevision, now, dueAt: null);
+            : WithNewRun(job, service.TemplateRevision, now, dueAt: null);
     }
 
     /// <summary>
@@ -43,21 +43,22 @@ internal static class JobRuns
         var scheduleChanged = ServiceOptions.Schedule.Of(spec) != ServiceOptions.Schedule.Of(old.Spec)
             || ServiceOptions.ScheduleTimeZone.Of(spec) != ServiceOptions.ScheduleTimeZone.Of(old.Spec)
             || spec.MatchesEitherDay != old.Spec.MatchesEitherDay;
+        var scheduledUpTo = scheduleChanged ? now : job.ScheduledUpTo ?? now;
         job = job with
         {
-            ScheduledUpTo = !isScheduled ? null : scheduleChanged ? now : job.ScheduledUpTo ?? now,
+            ScheduledUpTo = isScheduled ? scheduledUpTo : null,
             Runs = [.. job.Runs.Select(run => run.IsOpen && HaveSameWork(old.Spec, spec)
                 ? run with { Template = template } : run)],
         };
         if (!IsForced(old, spec) && (isScheduled || HaveSameWork(old.Spec, spec)))
             return job;
         var mayOverlap = isScheduled && ServiceOptions.ScheduleOverlap.Of(spec) == JobOverlap.Allow;
-        return With(mayOverlap ? job : Stopped(job, now), template, now, dueAt: null);
+        return WithNewRun(mayOverlap ? job : Stopped(job, now), template, now, dueAt: null);
     }
 
     /// <summary>Ignores probes and versions of secrets and configs: they are no reason to rerun a job.</summary>
-    private static bool HaveSameWork(ServiceSpec one, ServiceSpec other) =>
-        TemplateIdentity.RunAlike(Comparable(one), Comparable(other));
+    private static bool HaveSameWork(ServiceSpec old, ServiceSpec spec) =>
+        TemplateIdentity.RunAlike(Comparable(old), Comparable(spec));
 
     private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.Without(
         spec with { Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(ProbeOptions.IsProbeLabel)) });
@@ -81,10 +82,9 @@ internal static class JobRuns
             Runs = [.. job.Runs.Select(run => run.IsOpen ? Evaluate(plan, service, run) : run)],
         };
         if (JobSchedule.TryParse(spec, out var schedule, out _))
-            next = Due(plan, service, schedule, next);
-        else if (ServiceOptions.Schedule.Of(spec).Length == 0 && ServiceOptions.TimeToLive.Of(spec) is { } time
-            && !next.Runs.Any(run => run.IsOpen)
-            && next.Newest is { EndedAt: { } end } && !IsFuture(plan, end + time) && !IsAwaited(plan, service))
+            next = StartIfDue(plan, service, schedule, next);
+        else if (ServiceOptions.Schedule.Of(spec).Length == 0 && HasOutlivedTtl(plan, spec, next)
+                 && !IsAwaited(plan, service))
             return [Change.Delete(service)];
         next = next with { Runs = Kept(plan, spec, next.Runs, history < 0 ? MaxRuns : Math.Max(1, history)) };
         return next.Runs.SequenceEqual(job.Runs) && next.ScheduledUpTo == job.ScheduledUpTo
@@ -92,7 +92,11 @@ internal static class JobRuns
             : [Change.Update(service with { Meta = service.Meta.Touched(plan.Now), Job = next })];
     }
 
-    /// <summary>A deployment needs the outcome. Removing a failed job would release the updates it holds.</summary>
+    private static bool HasOutlivedTtl(TaskPlan plan, ServiceSpec spec, JobStatus job) =>
+        ServiceOptions.TimeToLive.Of(spec) is { } time && !job.Runs.Any(run => run.IsOpen)
+        && job.Newest is { EndedAt: { } end } && !IsFuture(plan, end + time);
+
+    /// <summary>A deployment needs the outcome. Removing a failed job would release the updates it blocks.</summary>
     private static bool IsAwaited(TaskPlan plan, Service job)
     {
         if (DeploymentLifecycle.Await(plan.State, job))
@@ -107,7 +111,7 @@ internal static class JobRuns
         return true;
     }
 
-    private static JobStatus With(JobStatus job, ulong template, DateTimeOffset now, DateTimeOffset? dueAt)
+    private static JobStatus WithNewRun(JobStatus job, ulong template, DateTimeOffset now, DateTimeOffset? dueAt)
     {
         var run = new JobRun { Number = job.LastRun + 1, Template = template, StartedAt = now, DueAt = dueAt };
         return job with { Runs = job.Runs.Add(run), LastRun = run.Number };
@@ -122,7 +126,7 @@ internal static class JobRuns
     };
 
     /// <summary>Starts the scheduled run if one is due.</summary>
-    private static JobStatus Due(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
+    private static JobStatus StartIfDue(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
     {
         if (schedule.NextAfter(plan.Now) is { } next)
             plan.WakeAt(next);
@@ -136,11 +140,11 @@ internal static class JobRuns
             ? job.Runs.Any(run => run.IsOpen && !StalledRuns.IsIdle(plan, run))
             : job.Runs.Count(run => run.IsOpen) >= MaxRuns;
         if (isBlocked || ServiceOptions.ScheduleSuspended.Of(service.Spec)
-            || (plan.Now - due > OnTime && !ServiceOptions.RunMissed.Of(service.Spec)))
+            || (plan.Now - due > MaxLateness && !ServiceOptions.RunMissed.Of(service.Spec)))
             return job;
         if (overlap != JobOverlap.Allow)
             job = Stopped(job, plan.Now);
-        return With(job, service.TemplateRevision, plan.Now, due);
+        return WithNewRun(job, service.TemplateRevision, plan.Now, due);
     }
 
     /// <summary>Derives the run's outcome from its tasks.</summary>
@@ -152,7 +156,8 @@ internal static class JobRuns
             + tasks.Sum(task => (task.Restart?.Failed ?? 0) + task.Status.Restarts);
         if (ServiceOptions.BackoffLimit.Of(service.Spec) is { } limit && failures > limit)
             return Ended(
-                JobOutcome.Failed, $"{failures} tasks failed, exceeding the backoff limit of {limit}{Last(failed)}");
+                JobOutcome.Failed,
+                $"{failures} tasks failed, exceeding the backoff limit of {limit}{LastError(failed)}");
         var done = plan.Done.Count(slot => slot.Run == run.Number);
         var lost = failed.Count(task => Restarts.IsLast(plan.State, task));
         var isFinished = service.Spec.Mode.Kind == ModeKind.GlobalJob
@@ -169,13 +174,13 @@ internal static class JobRuns
         }
         return lost == 0
             ? Ended(JobOutcome.Complete, "")
-            : Ended(JobOutcome.Failed, $"{lost} of {done + lost} tasks failed permanently{Last(failed)}");
+            : Ended(JobOutcome.Failed, $"{lost} of {done + lost} tasks failed permanently{LastError(failed)}");
 
         JobRun Ended(JobOutcome outcome, string message) =>
             run with { EndedAt = plan.Now, Outcome = outcome, Message = message };
     }
 
-    private static string Last(ServiceTask[] failed) =>
+    private static string LastError(ServiceTask[] failed) =>
         failed.MaxBy(task => task.Meta.UpdatedAt) is { Status.Error: { Length: > 0 } why }
             ? $"; last error: {why}"
             : "";
@@ -185,12 +190,16 @@ internal static class JobRuns
         TaskPlan plan, ServiceSpec spec, ImmutableArray<JobRun> runs, int history)
     {
         var ended = runs.Count(run => !run.IsOpen);
+        return [.. runs.Where(run => run.IsOpen || IsPinned(run) || (ended-- <= history && !HasExpired(run)))];
+
         // Without a schedule, the last run is removed only together with its job.
-        return [.. runs.Where(run => run.IsOpen || (ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1])
-            || (ended-- <= history
-                && !(ServiceOptions.TimeToLive.Of(spec) is { } time && !IsFuture(plan, run.EndedAt!.Value + time))))];
+        bool IsPinned(JobRun run) => ServiceOptions.Schedule.Of(spec).Length == 0 && run == runs[^1];
+
+        bool HasExpired(JobRun run) =>
+            ServiceOptions.TimeToLive.Of(spec) is { } time && !IsFuture(plan, run.EndedAt!.Value + time);
     }
 
+    /// <summary>Also schedules a wake-up for a future moment.</summary>
     private static bool IsFuture(TaskPlan plan, DateTimeOffset moment)
     {
         if (moment <= plan.Now)

@@ -48,9 +48,10 @@ public sealed class JobSchedule
         var (cron, zoneName) = (ServiceOptions.Schedule.Of(spec), ServiceOptions.ScheduleTimeZone.Of(spec));
         if (TryParse(cron, zoneName, spec.MatchesEitherDay, out schedule, out problem))
             return true;
-        if (problem.Length > 0)
-            problem = $"label {(ZoneOf(zoneName) is null ? ServiceOptions.ScheduleTimeZone.Label
-                : ServiceOptions.Schedule.Label)}: {problem}";
+        if (problem.Length == 0)
+            return false;
+        var label = ZoneOf(zoneName) is null ? ServiceOptions.ScheduleTimeZone.Label : ServiceOptions.Schedule.Label;
+        problem = $"label {label}: {problem}";
         return false;
     }
 
@@ -61,9 +62,12 @@ public sealed class JobSchedule
         string cron, string zoneName, [NotNullWhen(true)] out JobSchedule? schedule, out string problem) =>
         TryParse(cron, zoneName, matchesEitherDay: true, out schedule, out problem);
 
-    private static TimeZoneInfo? ZoneOf(string name) => name.Length == 0 ? TimeZoneInfo.Utc
-        : TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone
-        : null;
+    private static TimeZoneInfo? ZoneOf(string name)
+    {
+        if (name.Length == 0)
+            return TimeZoneInfo.Utc;
+        return TimeZoneInfo.TryFindSystemTimeZoneById(name, out var zone) ? zone : null;
+    }
 
     private static bool TryParse(
         string cron, string zoneName, bool matchesEitherDay, [NotNullWhen(true)] out JobSchedule? schedule,
@@ -116,9 +120,9 @@ public sealed class JobSchedule
         if (!(NextAfter(from) <= to))
             return null;
         // Search backwards: a schedule may fire every second, and the cluster may have been down for a year.
-        for (var look = InitialWindow; ; look *= 2)
+        for (var window = InitialWindow; ; window *= 2)
         {
-            var start = to - from <= look ? from : to - look;
+            var start = to - from <= window ? from : to - window;
             if (!(NextAfter(start) is { } last && last <= to))
                 continue;
             while (NextAfter(last) is { } later && later <= to)

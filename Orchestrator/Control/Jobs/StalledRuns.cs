@@ -3,17 +3,20 @@ using Orchestrator.Control.Services;
 namespace Orchestrator.Control.Jobs;
 
 /// <summary>
-/// Runs of a scheduled job that give way to a newer one. Otherwise they would pile up during an outage, and all do
-/// their work when it ends. Pure.
+/// Detects the stalled runs of a scheduled job, which a newer run replaces. Otherwise they would pile up during an
+/// outage, and all execute when it ends. Pure.
 /// </summary>
 internal static class StalledRuns
 {
     /// <summary>
-    /// A task waits, and the others wait too or are retries. Tasks that fail in turn may never all wait at once.
+    /// A task waits, and the others wait too or are retries. Tasks that fail alternately may never all wait at once.
     /// </summary>
-    public static bool Is(TaskPlan plan, JobRun run) => Unfinished(plan, run) is var tasks
-        && tasks.Exists(task => Waits(plan, task))
-        && tasks.TrueForAll(task => task.Restart is { Failed: > 0 } || Waits(plan, task));
+    public static bool Is(TaskPlan plan, JobRun run)
+    {
+        var tasks = Unfinished(plan, run);
+        return tasks.Exists(task => Waits(plan, task))
+            && tasks.TrueForAll(task => task.Restart is { Failed: > 0 } || Waits(plan, task));
+    }
 
     /// <summary>All of its unfinished tasks wait, so a new run overlaps with nothing.</summary>
     public static bool IsIdle(TaskPlan plan, JobRun run) =>
@@ -22,7 +25,7 @@ internal static class StalledRuns
     private static List<ServiceTask> Unfinished(TaskPlan plan, JobRun run) =>
         [.. plan.Wanted.Where(task => task.Run == run.Number && !Restarts.IsLast(plan.State, task))];
 
-    /// <summary>For a retry, a dependency or a node.</summary>
+    /// <summary>The task waits for a retry, a dependency or a node.</summary>
     private static bool Waits(TaskPlan plan, ServiceTask task) => task switch
     {
         { Status.State: > TaskState.Complete and < TaskState.Orphaned } => true,

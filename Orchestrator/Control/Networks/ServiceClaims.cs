@@ -16,14 +16,15 @@ public static class ServiceClaims
         [NotNullWhen(false)] out string? problem)
     {
         service = null;
-        var own = state.In(wanted.Namespace);
-        problem = ProblemOfNetworks(own, wanted.Spec) ?? ServiceFiles.ProblemOf(own, wanted.Spec)
-            ?? RouteAdmission.Check(own, wanted)?.Message;
+        var view = state.In(wanted.Namespace);
+        problem = ProblemOfNetworks(view, wanted.Spec) ?? ServiceFiles.ProblemOf(view, wanted.Spec)
+            ?? RouteAdmission.Check(view, wanted)?.Message;
         var ports = state.Service(wanted.Id)?.IngressPorts ?? [];
-        if (problem is not null
-            || !(KeepsMovedPorts(own, wanted)
-                || PublishedPorts.TryChoose(state.Unscoped, wanted, out ports, out problem))
-            || !TryFindAddresses(state, wanted, out var addresses, out problem)
+        if (problem is not null)
+            return false;
+        if (!KeepsMovedPorts(view, wanted) && !PublishedPorts.TryChoose(state.Unscoped, wanted, out ports, out problem))
+            return false;
+        if (!TryFindAddresses(state, wanted, out var addresses, out problem)
             || !TryFindPrimaryAddresses(state, wanted, addresses, out var primary, out problem))
             return false;
         if (!ports.IsEmpty && !addresses.IsEmpty && IngressAddress(state, wanted.Id, addresses) is { } ingress)
@@ -47,15 +48,22 @@ public static class ServiceClaims
     }
 
     /// <summary>
-    /// A switched Kubernetes Service moves its ports before the specs follow, and names them after itself. An update
-    /// that changes no port must neither undo that nor fail because of it.
+    /// A Kubernetes Service that switches to another workload moves its ports before the specs follow, and names them
+    /// after itself. An update that changes no port must neither undo that nor fail because of it.
     /// </summary>
-    private static bool KeepsMovedPorts(StateSnapshot state, Service wanted) =>
-        WorkloadUpdates.AppliesTo(wanted.Spec) && state.Service(wanted.Id) is { } stored
-        && (stored.Spec.Endpoint?.Ports ?? []).SequenceEqual(wanted.Spec.Endpoint?.Ports ?? [])
-        && (stored.IngressPorts.Any(port => state.Named(StoredKinds.ServiceNames, port.Name) is not null)
-            || (wanted.Spec.Endpoint?.Ports ?? []).Any(port => port.Mode == PublishMode.Ingress
-                && state.Claims.TryGetValue(Claim.Port(port), out var owner) && owner != wanted.Key));
+    private static bool KeepsMovedPorts(StateSnapshot state, Service wanted)
+    {
+        if (!WorkloadUpdates.AppliesTo(wanted.Spec) || state.Service(wanted.Id) is not { } stored)
+            return false;
+        var ports = wanted.Spec.Endpoint?.Ports ?? [];
+        return (stored.Spec.Endpoint?.Ports ?? []).SequenceEqual(ports)
+            && (stored.IngressPorts.Any(IsNamedAfterService) || ports.Any(HasOtherOwner));
+
+        bool IsNamedAfterService(PortConfig port) => state.Named(StoredKinds.ServiceNames, port.Name) is not null;
+
+        bool HasOtherOwner(PortConfig port) => port.Mode == PublishMode.Ingress
+            && state.Claims.TryGetValue(Claim.Port(port), out var owner) && owner != wanted.Key;
+    }
 
     private static string? ProblemOfNetworks(StateSnapshot state, ServiceSpec spec)
     {
@@ -94,8 +102,7 @@ public static class ServiceClaims
             ?? (FreeAddress.TryFind(state, ingress, service.Value, out var free) ? free : null);
     }
 
-    /// <summary>Also with the endpoint mode dnsrr: a client that resolves the name once must follow a failover.
-    /// </summary>
+    /// <summary>The primary's VIPs, also with dnsrr: a client that resolves once must follow a failover.</summary>
     /// <param name="taken">the service's other virtual addresses</param>
     private static bool TryFindPrimaryAddresses(
         StateSnapshot state, Service wanted, ImmutableArray<NetworkAddress> taken,
@@ -107,8 +114,8 @@ public static class ServiceClaims
         var kept = state.Service(wanted.Id)?.PrimaryAddresses ?? [];
         foreach (var network in state.NetworksOf(wanted.Spec).Where(network => !network.Spec.Ingress))
         {
-            var address = kept.FirstOrDefault(has => has.Network == network.Id);
-            var other = taken.FirstOrDefault(has => has.Network == network.Id);
+            var address = kept.FirstOrDefault(ip => ip.Network == network.Id);
+            var other = taken.FirstOrDefault(ip => ip.Network == network.Id);
             if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address, other))
             {
                 problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for "
@@ -131,7 +138,7 @@ public static class ServiceClaims
         var kept = state.Service(wanted.Id)?.VirtualAddresses ?? [];
         foreach (var network in state.NetworksOf(wanted.Spec))
         {
-            var address = kept.FirstOrDefault(has => has.Network == network.Id);
+            var address = kept.FirstOrDefault(ip => ip.Network == network.Id);
             if (address is null && !FreeAddress.TryFind(state, network, wanted.Id.Value, out address))
             {
                 problem = $"network {network.Spec.Name} ({network.Subnet}) has no address left for a service: stop "

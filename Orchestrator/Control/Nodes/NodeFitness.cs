@@ -7,7 +7,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Nodes;
 
-/// <summary>Decides whether a task can stay on its node.</summary>
+/// <summary>
+/// Decides whether a task can stay on its node. A fenced node has stopped its exclusive tasks after losing contact. A
+/// budget is a disruption budget. A sharer uses the network or volumes of another task, its owner.
+/// </summary>
 internal static class NodeFitness
 {
     /// <summary>The node is removed or down, so the task's status is not being reported.</summary>
@@ -17,17 +20,27 @@ internal static class NodeFitness
     /// <summary>
     /// The task may still be running on an unreachable node that has not fenced it, so a replacement would overlap.
     /// </summary>
-    public static bool MayRunOn(StateSnapshot state, ServiceTask task) => PodIdentity.AwaitsNode(state, task)
-        || (task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } }
-            && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task)));
+    public static bool MayRunOn(StateSnapshot state, ServiceTask task)
+    {
+        if (PodIdentity.AwaitsNode(state, task))
+            return true;
+        var isUnfenced =
+            task.NodeId is { } id && state.Node(id) is { Status: { State: NodeState.Down, IsFenced: false } };
+        return isUnfenced && task.Status.State.HoldsResources() && ServiceOptions.Exclusive.Of(state.SpecOf(task));
+    }
 
     /// <summary>
     /// The task must be replaced now: its node is lost, or its drain deadline has passed. A task that is bound to one
     /// node waits for that node to return.
     /// </summary>
-    public static bool MustLeave(TaskPlan plan, ServiceTask task) =>
-        !MayRunOn(plan.State, task) && ((task.OnlyNode is null && IsLostForLong(plan, task))
-            || (IsDrained(plan.State, task) && !MayLeaveGracefully(plan, task) && !WaitsForBudget(plan, task)));
+    public static bool MustLeave(TaskPlan plan, ServiceTask task)
+    {
+        if (MayRunOn(plan.State, task))
+            return false;
+        if (task.OnlyNode is null && IsLostForLong(plan, task))
+            return true;
+        return IsDrained(plan.State, task) && !MayLeaveGracefully(plan, task) && !WaitsForBudget(plan, task);
+    }
 
     /// <summary>
     /// The task on a drained node keeps running for its budget. It would be missing for as long as the drain lasts, so
@@ -51,19 +64,19 @@ internal static class NodeFitness
     }
 
     /// <summary>
-    /// Among the task and its sharers, one restores a dump; or one has a budget or is among the
-    /// <see cref="MemberServices"/>, and one is bound to the node by its data.
+    /// Whether a drain must not simply stop the task. Either it or a sharer restores a dump, or both of these apply to
+    /// the group: one has a budget or is among the <see cref="MemberServices"/>, and one is pinned by its data.
     /// </summary>
     public static bool IsProtected(StateSnapshot state, ServiceTask task)
     {
         if (VolumeHolds.RestoredBy(state, task) is not null)
             return true;
-        ServiceTask[] together = [.. AvailabilityGate.WithSharers(state, [task])];
-        return together.Any(one => AvailabilityGate.HasBudget(state, one) || IsMember(one))
-            && together.Any(one => VolumeFailover.IsPinned(state, one));
+        ServiceTask[] group = [.. AvailabilityGate.WithSharers(state, [task])];
+        return group.Any(member => AvailabilityGate.HasBudget(state, member) || IsMember(member))
+            && group.Any(member => VolumeFailover.IsPinned(state, member));
 
-        bool IsMember(ServiceTask one) =>
-            state.Service(one.ServiceId) is { } service && !MemberServices.OthersOf(state, service).IsEmpty;
+        bool IsMember(ServiceTask member) =>
+            state.Service(member.ServiceId) is { } service && !MemberServices.OthersOf(state, service).IsEmpty;
     }
 
     /// <summary>A protected task's sharer stops with it, unless that task <see cref="LeavesLast"/>.</summary>

@@ -4,7 +4,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Keeps small tasks from taking the capacity that jobs free on a node, until a large task fits.</summary>
+/// <summary>
+/// A hold reserves a node for a large pending task, so that small tasks cannot take the capacity that finishing jobs
+/// free there. Each queue has at most one. A claimant is a group of equal tasks that fit on no node.
+/// </summary>
 internal sealed class NodeHolds
 {
     private static readonly TimeSpan Delay = TimeSpan.FromMinutes(1);
@@ -43,8 +46,13 @@ internal sealed class NodeHolds
         && _holders.TryGetValue(_state.SpecOf(task).Namespace, out var holder) && holder == task.Id;
 
     /// <summary>An expired hold stays on its task during the pause, so that the next leader knows of it.</summary>
-    private Nomination? ExpiredHoldOf(ServiceTask task) => task.Nomination is { IsHold: true } hold
-        && _run.Now - hold.At is var age && age >= Limit && age < Limit + Pause ? hold : null;
+    private Nomination? ExpiredHoldOf(ServiceTask task)
+    {
+        if (task.Nomination is not { IsHold: true } hold)
+            return null;
+        var age = _run.Now - hold.At;
+        return age >= Limit && age < Limit + Pause ? hold : null;
+    }
 
     public void Release(ServiceTask task)
     {
@@ -55,23 +63,19 @@ internal sealed class NodeHolds
     /// <summary>Starts or renews the task's hold, and sets the capacity aside for this decision.</summary>
     public Nomination? TryHold(Claimant claimant, ServiceTask task)
     {
-        var space = claimant.Group.Request.Spec.Namespace;
+        var ns = claimant.Group.Request.Spec.Namespace;
         var former = IsHolding(task) ? task.Nomination : null;
         Release(task);
-        if (claimant.Demand.IsEmpty || (former is null && (_paused.Contains(space) || _holders.ContainsKey(space)
-            || _holders.Count >= Math.Max(1, _run.Table.Count / NodesPerHold) || !_run.IsDue(claimant.Since + Delay))))
+        if (claimant.Demand.IsEmpty || (former is null && !MayStartHold(claimant, ns)))
             return null;
-        var node = former is not null && _run.Table.Find(former.Node.Value) is { } same && claimant.IsFull(same)
-            && WithoutJobs(claimant, same) is not null
-                ? same
-                : Choose(claimant);
+        var node = (former is null ? null : StillUsable(claimant, former)) ?? Choose(claimant);
         if (node is null)
             return null;
         var left = WithoutJobs(claimant, node)!;
         var grant = Grants.Choose(claimant.Group, node.Node, left, skipped: 0, shared: []);
         _run.Preemptions.Claim(claimant.Who, node, left);
         _claimed.Add((node, claimant.Group.Request.Spec, grant));
-        _holders.Add(space, task.Id);
+        _holders.Add(ns, task.Id);
         var hold = new Nomination { Node = node.Node.Id, At = former?.At ?? _run.Now, IsHold = true };
         _run.WakeAt(hold.At + Limit);
         return hold;
@@ -82,6 +86,18 @@ internal sealed class NodeHolds
     /// <summary>Whether one of these tasks would fit on a node if it were not held.</summary>
     public bool Blocks(Claimant claimant) => _claimed.Exists(held => claimant.IsFull(held.Node)
         && Preemptions.FitsWith(held.Node.Usage.With(held.Spec, held.Grant, -1), claimant.Group, held.Node));
+
+    private bool MayStartHold(Claimant claimant, string ns)
+    {
+        if (_paused.Contains(ns) || _holders.ContainsKey(ns))
+            return false;
+        return _holders.Count < Math.Max(1, _run.Table.Count / NodesPerHold) && _run.IsDue(claimant.Since + Delay);
+    }
+
+    private Candidate? StillUsable(Claimant claimant, Nomination hold) =>
+        _run.Table.Find(hold.Node.Value) is { } node && claimant.IsFull(node) && WithoutJobs(claimant, node) is not null
+            ? node
+            : null;
 
     /// <summary>The node that lacks the least. A task needs no hold where the end of any one job is enough.</summary>
     private Candidate? Choose(Claimant claimant)
@@ -97,9 +113,11 @@ internal sealed class NodeHolds
     }
 
     /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
-    private NodeUsage? WithoutJobs(Claimant claimant, Candidate node) =>
-        EndingOn(node).Aggregate(node.Usage, (usage, job) => job.LeftBy(usage)) is var left
-        && Preemptions.FitsWith(left, claimant.Group, node) ? left : null;
+    private NodeUsage? WithoutJobs(Claimant claimant, Candidate node)
+    {
+        var left = EndingOn(node).Aggregate(node.Usage, (usage, job) => job.LeftBy(usage));
+        return Preemptions.FitsWith(left, claimant.Group, node) ? left : null;
+    }
 
     private IEnumerable<Occupant> EndingOn(Candidate node) =>
         _run.Preemptions.Occupants.Of(node.Node).Where(occupant => occupant.Holder.Run != 0);

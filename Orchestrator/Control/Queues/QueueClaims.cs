@@ -5,8 +5,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// Sets capacity aside for tasks that fit nowhere: by reclaiming it from other queues, by preempting lower priorities
-/// of their own queue, or by holding a node.
+/// Reserves (claims) capacity for tasks that fit nowhere: by reclaiming it from other queues, by preempting lower
+/// priorities of their own queue, or by holding a node until its jobs end. The task is then nominated for that node.
 /// </summary>
 internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueShares shares, NodeHolds holds)
 {
@@ -41,13 +41,16 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
             Admit(claimant, blocked.Indexes[at++],
                 $"holding node {state.Node(hold.Node)!.Description.Hostname} until enough of its jobs have ended");
         }
-        if (at < count && CauseOf(claimant) is { } cause && $"{cause}: {blocked.Reason}" is var text)
+        if (at < count && CauseOf(claimant) is { } cause)
+        {
+            var text = $"{cause}: {blocked.Reason}";
             foreach (var index in blocked.Indexes.AsSpan(at))
                 run.Refuse(index, text);
+        }
         return at == count;
     }
 
-    /// <summary>A nominee whose node can no longer take it returns to its line in the next decision.</summary>
+    /// <summary>A nominated task that no longer fits its node returns to its queue in the next decision.</summary>
     private bool Renew(Claimant claimant, BlockedTasks blocked)
     {
         var task = blocked.Tasks[0];
@@ -65,8 +68,9 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     private bool TryReclaim(Claimant claimant, BlockedTasks blocked, int at)
     {
         var task = blocked.Tasks[at];
-        if (_claims.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task)
-            || _planner.FloorFor(claimant) is not { } floor || !run.IsDue(claimant.Since + ReclaimDelay))
+        if (_claims.GetValueOrDefault(claimant.Queue) >= MaxClaims || IsRebalanced(task))
+            return false;
+        if (_planner.FloorFor(claimant) is not { } floor || !run.IsDue(claimant.Since + ReclaimDelay))
             return false;
         var nodes = claimant.NodesToSearch(run.Table, run.Now, SearchPeriod, out var isPartial);
         if (isPartial)
@@ -81,8 +85,8 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (!plan.Victims.IsEmpty && AwaitsPredecessor(task))
             return false;
         // The victim's status must not name another namespace.
-        var right = floor > 0 ? "fair share" : "guarantee";
-        Claim(claimant, plan, task, $"preempted: another queue reclaimed its {right}");
+        var entitlement = floor > 0 ? "fair share" : "guarantee";
+        Claim(claimant, plan, task, $"preempted: another queue reclaimed its {entitlement}");
         Admit(claimant, blocked.Indexes[at], $"queue {claimant.Queue.Name} is reclaiming capacity: waiting for tasks "
             + $"on node {plan.Candidate.Node.Description.Hostname} to stop");
         return true;
@@ -104,30 +108,30 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
     /// <returns>the number of tasks that got a claim</returns>
     private int PreemptByPriority(Claimant claimant, BlockedTasks blocked, int from)
     {
-        var (at, made) = (from, run.Preemptions.Made.Count);
+        var (at, known) = (from, run.Preemptions.Made.Count);
         foreach (var text in run.Preemptions.MakeRoom(claimant.Who, blocked.Tasks[from..], blocked.Reason)
             .TakeWhile(text => text != blocked.Reason))
             Admit(claimant, blocked.Indexes[at++], text);
-        RecordPreemptions(made);
+        RecordPreemptions(known);
         return at - from;
     }
 
     private void Claim(Claimant claimant, EvictionPlan plan, ServiceTask task, string reason)
     {
-        var made = run.Preemptions.Made.Count;
+        var known = run.Preemptions.Made.Count;
         run.Preemptions.Take(claimant.Who, plan, task, reason);
         _claims[claimant.Queue] = _claims.GetValueOrDefault(claimant.Queue) + 1;
-        RecordPreemptions(made);
+        RecordPreemptions(known);
     }
 
-    /// <param name="from">the first that is new</param>
+    /// <param name="from">the index of the first new preemption</param>
     private void RecordPreemptions(int from)
     {
-        foreach (var made in run.Preemptions.Made.Skip(from))
+        foreach (var preemption in run.Preemptions.Made.Skip(from))
         {
-            run.Nominate(made.For.Id, new Nomination { Node = made.Node.Id, At = run.Now });
-            _vacated.Add(run.Table.Find(made.Node.Key)!.Index);
-            foreach (var spec in made.Victims.Select(state.SpecOf))
+            run.Nominate(preemption.For.Id, new Nomination { Node = preemption.Node.Id, At = run.Now });
+            _vacated.Add(run.Table.Find(preemption.Node.Key)!.Index);
+            foreach (var spec in preemption.Victims.Select(state.SpecOf))
                 shares.Of(spec.Namespace).Evict(Demand.Of(spec));
         }
     }
@@ -148,8 +152,10 @@ internal sealed class QueueClaims(StateSnapshot state, SchedulingRun run, QueueS
         if (claimant.IsReplacement || claimant.Demand.IsEmpty || shares.ActiveWeight == queue.Weight
             || !claimant.FullNodes(run.Table).Any())
             return null;
-        return queue.Covers(claimant.Demand) ? $"queue {queue.Name} is below its guarantee"
-            : queue.LevelWith(claimant.Demand, 1) > shares.FairLevel ? $"queue {queue.Name} would exceed its fair share"
+        if (queue.Covers(claimant.Demand))
+            return $"queue {queue.Name} is below its guarantee";
+        return queue.LevelWith(claimant.Demand, 1) > shares.FairLevel
+            ? $"queue {queue.Name} would exceed its fair share"
             : $"queue {queue.Name} is below its fair share";
     }
 }

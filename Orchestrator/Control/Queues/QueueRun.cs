@@ -4,16 +4,17 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Queues;
 
 /// <summary>
-/// The order of one decision while queues are enabled: tasks for which others were preempted, then replacements in
-/// updates, then the queues in turns, by weighted dominant resource fairness.
+/// Orders one scheduling decision while queues are enabled: nominated tasks (for which others were preempted), then
+/// replacements in updates, then batches from the queues by weighted dominant resource fairness. A hold reserves a node
+/// for a large task. A queue above its guarantee is borrowing.
 /// </summary>
 internal sealed class QueueRun
 {
     /// <summary>
-    /// Every turn reads the service's placements again. A turn therefore has at least this fraction of the tasks that
+    /// Every batch reads the service's placements again. A batch therefore has at least this fraction of the tasks that
     /// its group has had in the decision, which keeps the cost linear.
     /// </summary>
-    private const int TurnDivisor = 32;
+    private const int BatchDivisor = 32;
 
     /// <summary>How long a replacement keeps the right to the capacity of the task that it replaces.</summary>
     private static readonly TimeSpan Handover = TimeSpan.FromMinutes(1);
@@ -24,7 +25,7 @@ internal sealed class QueueRun
     private readonly QueueShares _shares;
     private readonly NodeHolds _holds;
     private readonly QueueClaims _claims;
-    private readonly Dictionary<QueueShare, Queue<TaskGroup>> _lines = [];
+    private readonly Dictionary<QueueShare, Queue<TaskGroup>> _backlogs = [];
     private readonly Dictionary<QueueShare, TaskGroup> _held = [];
 
     /// <summary>Queues whose hold comes before the borrowing of other queues, and has not been served yet.</summary>
@@ -33,7 +34,7 @@ internal sealed class QueueRun
     private readonly Dictionary<(ServiceId Service, ulong Revision), DateTimeOffset> _oldest = [];
     private readonly Dictionary<(ServiceId Service, ulong Revision), WakeEvents> _waiting;
 
-    /// <param name="groups">of all waiting tasks, including those that this decision skips</param>
+    /// <param name="groups">the groups of all waiting tasks, including those that this decision skips</param>
     /// <param name="waiting">receives the events that the unplaced groups wait for</param>
     public QueueRun(StateSnapshot state, SchedulingRun run, ServiceTask[] tasks, List<TaskGroup> groups,
         Dictionary<(ServiceId Service, ulong Revision), WakeEvents> waiting)
@@ -45,12 +46,12 @@ internal sealed class QueueRun
         run.Blocked = [];
     }
 
-    private enum Standing
+    private enum Category
     {
         Nominated,
         Replacing,
         Holding,
-        InLine,
+        Queued,
     }
 
     /// <param name="groups">by priority, then by waiting time</param>
@@ -60,47 +61,47 @@ internal sealed class QueueRun
         foreach (var group in groups)
             Split(group, nominated, replacing);
         // Each nominee may go to any node, but must not take the capacity that was freed for another.
-        nominated.ForEach(one => SetAside(one, +1));
-        foreach (var one in nominated)
+        nominated.ForEach(nominee => SetAside(nominee, +1));
+        foreach (var nominee in nominated)
         {
-            SetAside(one, -1);
-            Serve(one);
+            SetAside(nominee, -1);
+            Serve(nominee);
         }
-        replacing.ForEach(some => Serve(some, isReplacement: true));
-        TakeTurns();
+        replacing.ForEach(part => Serve(part, isReplacement: true));
+        PlaceByFairShare();
         foreach (var queue in _held.Keys.OrderBy(queue => queue.Name, StringComparer.Ordinal).ToArray())
             ServeHeld(queue);
         if (_run.Preemptions.Deadline is { } deadline)
             _run.WakeAt(deadline);
     }
 
-    /// <summary>Moves the tasks that do not wait in line to the front of the group, and files each part.</summary>
+    /// <summary>Sorts the group's tasks by category, and adds each part to the list for its category.</summary>
     private void Split(TaskGroup group, List<TaskGroup> nominated, List<TaskGroup> replacing)
     {
         var queue = _shares.Of(group.Request.Spec.Namespace);
-        var own = _tasks[group.From..group.To];
-        _oldest[group.Key] = own.Min(WaitsSince);
-        var standings = Array.ConvertAll(own, task => StandingOf(task, group));
+        var members = _tasks[group.From..group.To];
+        _oldest[group.Key] = members.Min(WaitsSince);
+        var categories = Array.ConvertAll(members, task => CategoryOf(task, group));
         var next = group.From;
-        for (var standing = Standing.Nominated; standing <= Standing.InLine; standing++)
+        for (var category = Category.Nominated; category <= Category.Queued; category++)
         {
             var from = next;
-            for (var at = 0; at < own.Length; at++)
-                if (standings[at] == standing)
-                    _tasks[next++] = own[at];
+            for (var at = 0; at < members.Length; at++)
+                if (categories[at] == category)
+                    _tasks[next++] = members[at];
             if (next == from)
                 continue;
             var part = group.Slice(from, next);
-            if (standing == Standing.Nominated)
+            if (category == Category.Nominated)
                 nominated.AddRange(Enumerable.Range(from, next - from).Select(at => group.Slice(at, at + 1)));
-            else if (standing == Standing.Replacing)
+            else if (category == Category.Replacing)
                 replacing.Add(part);
-            else if (standing == Standing.Holding)
+            else if (category == Category.Holding)
                 _held.Add(queue, part);
-            else if (_lines.TryGetValue(queue, out var line))
-                line.Enqueue(part);
+            else if (_backlogs.TryGetValue(queue, out var backlog))
+                backlog.Enqueue(part);
             else
-                _lines.Add(queue, new([part]));
+                _backlogs.Add(queue, new([part]));
         }
     }
 
@@ -108,22 +109,26 @@ internal sealed class QueueRun
     private static DateTimeOffset WaitsSince(ServiceTask task) =>
         task.Restart?.NotBefore > task.Meta.CreatedAt ? task.Restart.NotBefore : task.Meta.CreatedAt;
 
-    private Standing StandingOf(ServiceTask task, TaskGroup group) =>
-        task.Nomination is { IsHold: false } ? Standing.Nominated
-        : _holds.IsHolding(task) ? Standing.Holding
-        : TakesOver(task, group) ? Standing.Replacing
-        : Standing.InLine;
+    private Category CategoryOf(ServiceTask task, TaskGroup group)
+    {
+        if (task.Nomination is { IsHold: false })
+            return Category.Nominated;
+        if (_holds.IsHolding(task))
+            return Category.Holding;
+        return TakesOver(task, group) ? Category.Replacing : Category.Queued;
+    }
 
     /// <summary>An update stopped the slot's task for this one, which reserves no more than that.</summary>
     private bool TakesOver(ServiceTask task, TaskGroup group)
     {
-        if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old
-            || old.Revision == task.Revision || old.Desired <= TaskState.Complete || old.Eviction?.For is not null
-            || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + Handover)))
+        if (task.Restart is not { } restart || _state.Task(restart.Replaces) is not { NodeId: not null } old)
+            return false;
+        var wasUpdated = old.Revision != task.Revision && old.Desired > TaskState.Complete && old.Eviction?.For is null;
+        if (!wasUpdated || (old.Status.State.IsTerminal() && _run.IsDue(old.Meta.UpdatedAt + Handover)))
             return false;
         var freed = Demand.Of(_state.SpecOf(old));
         return Demand.Of(group.Request.Spec)
-            .All(wanted => freed.Any(one => one.Resource == wanted.Resource && one.Amount >= wanted.Amount));
+            .All(need => freed.Any(item => item.Resource == need.Resource && item.Amount >= need.Amount));
     }
 
     private void SetAside(TaskGroup nominee, int sign)
@@ -134,32 +139,34 @@ internal sealed class QueueRun
         _run.Table.Journal.Add(node.Index);
     }
 
-    private void TakeTurns()
+    private void PlaceByFairShare()
     {
         _holdsDue.AddRange(_held.Keys.Where(queue => queue.Level <= _shares.FairLevel)
             .OrderBy(queue => queue.Name, StringComparer.Ordinal));
-        var lines = new PriorityQueue<Line, TurnOrder>();
-        foreach (var (queue, groups) in _lines)
+        var backlogs = new PriorityQueue<Backlog, BatchOrder>();
+        foreach (var (queue, groups) in _backlogs)
         {
-            var line = new Line(queue, groups);
-            lines.Enqueue(line, line.Order(0));
+            var backlog = new Backlog(queue, groups);
+            backlogs.Enqueue(backlog, backlog.Order(0));
         }
-        while (lines.TryDequeue(out var line, out var order))
+        while (backlogs.TryDequeue(out var backlog, out var order))
         {
             // A hold that was served meanwhile has raised the queue's share.
-            if (order == line.Order(0) && !ServeHoldsBefore(line, order.Rank))
-                TakeTurn(line, order.Rank, lines.TryPeek(out _, out var next) ? next : null);
-            if (line.HasTasks)
-                lines.Enqueue(line, line.Order(0));
+            if (order == backlog.Order(0) && !ServeHoldsBefore(backlog, order.Rank))
+                PlaceBatch(backlog, order.Rank, backlogs.TryPeek(out _, out var next) ? next : null);
+            if (backlog.HasTasks)
+                backlogs.Enqueue(backlog, backlog.Order(0));
         }
     }
 
-    /// <returns>whether there was one to serve</returns>
-    private bool ServeHoldsBefore(Line line, QueueRank rank)
+    /// <returns>whether a hold had to be served first</returns>
+    private bool ServeHoldsBefore(Backlog backlog, QueueRank rank)
     {
-        var due = _held.TryGetValue(line.Queue, out var own) && own.Priority.Level >= line.Head.Priority.Level
-            ? line.Queue
-            : rank.IsBorrowing && _holdsDue.Count > 0 ? _holdsDue.FirstOrDefault(queue => queue != line.Queue) : null;
+        QueueShare? due = null;
+        if (_held.TryGetValue(backlog.Queue, out var held) && held.Priority.Level >= backlog.Head.Priority.Level)
+            due = backlog.Queue;
+        else if (rank.IsBorrowing && _holdsDue.Count > 0)
+            due = _holdsDue.FirstOrDefault(queue => queue != backlog.Queue);
         if (due is not null)
             ServeHeld(due);
         return due is not null;
@@ -172,37 +179,39 @@ internal sealed class QueueRun
         Serve(held);
     }
 
-    /// <summary>Serves the line's next tasks until another queue ranks first.</summary>
-    private void TakeTurn(Line line, QueueRank rank, TurnOrder? rival)
+    /// <summary>Places the backlog's next tasks until another queue ranks first.</summary>
+    private void PlaceBatch(Backlog backlog, QueueRank rank, BatchOrder? rival)
     {
-        var head = line.Head;
-        var count = Math.Min(head.To - head.From, Math.Max(1, head.Earlier / TurnDivisor));
-        while (head.From + count < head.To && line.Order(count) is var order
-            && order.Rank.IsBorrowing == rank.IsBorrowing && (rival is not { } other || order.CompareTo(other) < 0))
+        var head = backlog.Head;
+        var count = Math.Min(head.To - head.From, Math.Max(1, head.Earlier / BatchDivisor));
+        while (head.From + count < head.To && StillRanksFirst(backlog.Order(count), rank, rival))
             count++;
         var end = head.From + count;
         var hasClaims = Serve(head.Slice(head.From, end));
         if (_run.IsPlaced(end - 1) || hasClaims)
-            line.Advance(count);
+            backlog.Advance(count);
         else if (_run.ReasonOf(end - 1) is not { } reason)
-            line.Advance(head.To - head.From); // the group waits for the rest of its stack
+            backlog.Advance(head.To - head.From); // the group waits for the rest of its stack
         else if (_tasks[head.From].OnlyNode is not null
             || _run.Volumes.AppliesTo(head.Request.Service, head.Request.Spec))
-            line.Advance(count); // each of these tasks has its own nodes
+            backlog.Advance(count); // each of these tasks has its own nodes
         else
         {
             for (var at = end; at < head.To; at++)
                 _run.Refuse(at, reason);
-            line.Advance(head.To - head.From);
+            backlog.Advance(head.To - head.From);
         }
     }
 
+    private static bool StillRanksFirst(BatchOrder order, QueueRank rank, BatchOrder? rival) =>
+        order.Rank.IsBorrowing == rank.IsBorrowing && (rival is not { } other || order.CompareTo(other) < 0);
+
     /// <returns>whether capacity was set aside for the last of these tasks</returns>
-    private bool Serve(TaskGroup these, bool isReplacement = false)
+    private bool Serve(TaskGroup batch, bool isReplacement = false)
     {
-        var (queue, demand) = (_shares.Of(these.Request.Spec.Namespace), Demand.Of(these.Request.Spec));
-        var wakes = _run.Place(_tasks, these);
-        for (var at = these.From; at < these.To; at++)
+        var (queue, demand) = (_shares.Of(batch.Request.Spec.Namespace), Demand.Of(batch.Request.Spec));
+        var wakes = _run.Place(_tasks, batch);
+        for (var at = batch.From; at < batch.To; at++)
             if (_run.IsPlaced(at))
             {
                 queue.Admit(demand, 1);
@@ -212,31 +221,31 @@ internal sealed class QueueRun
                 wakes = WakeEvents.All;
         // Whether a task gets capacity depends on every queue's share, and on the nodes where it could be reclaimed.
         if (wakes != WakeEvents.None)
-            _waiting[these.Key] = _waiting.GetValueOrDefault(these.Key)
+            _waiting[batch.Key] = _waiting.GetValueOrDefault(batch.Key)
                 | (wakes.HasFlag(WakeEvents.TaskEnds) ? WakeEvents.All : wakes);
         var hasClaim = false;
         foreach (var blocked in _run.Blocked!)
             hasClaim = _claims.Resolve(
-                new Claimant(blocked.Who, queue, demand, _oldest[these.Key]) { IsReplacement = isReplacement },
+                new Claimant(blocked.Who, queue, demand, _oldest[batch.Key]) { IsReplacement = isReplacement },
                 blocked);
         _run.Blocked.Clear();
         return hasClaim;
     }
 
-    /// <param name="Since">when the line's next group began to wait</param>
+    /// <param name="Since">when the backlog's next group began to wait</param>
     /// <param name="From">makes the order total</param>
-    private readonly record struct TurnOrder(QueueRank Rank, long Since, int From) : IComparable<TurnOrder>
+    private readonly record struct BatchOrder(QueueRank Rank, long Since, int From) : IComparable<BatchOrder>
     {
-        public int CompareTo(TurnOrder other) => (Rank, Since, From).CompareTo((other.Rank, other.Since, other.From));
+        public int CompareTo(BatchOrder other) => (Rank, Since, From).CompareTo((other.Rank, other.Since, other.From));
     }
 
     /// <summary>The waiting groups of one queue.</summary>
-    private sealed class Line
+    private sealed class Backlog
     {
         private readonly Queue<TaskGroup> _groups;
         private ImmutableArray<Demand> _demand;
 
-        public Line(QueueShare queue, Queue<TaskGroup> groups)
+        public Backlog(QueueShare queue, Queue<TaskGroup> groups)
         {
             (Queue, _groups) = (queue, groups);
             NextGroup();
@@ -249,7 +258,7 @@ internal sealed class QueueRun
         public bool HasTasks => Head.From < Head.To;
 
         /// <param name="earlier">tasks of the head that are assumed to be placed</param>
-        public TurnOrder Order(int earlier) => new(Queue.RankFor(_demand, earlier), Head.Since, Head.From);
+        public BatchOrder Order(int earlier) => new(Queue.RankFor(_demand, earlier), Head.Since, Head.From);
 
         public void Advance(int tasks)
         {

@@ -5,14 +5,14 @@ namespace Orchestrator.Control.Queues;
 /// A level is a share of the cluster divided by the weight. Each is computed by one division of whole numbers, so equal
 /// fractions compare as equal.
 /// </remarks>
-/// <param name="space">as stored</param>
-internal sealed class QueueShare(string space, QueueSettings settings, IReadOnlyDictionary<string, long> capacity)
+/// <param name="ns">the namespace in its stored form</param>
+internal sealed class QueueShare(string ns, QueueSettings settings, IReadOnlyDictionary<string, long> capacity)
 {
     private readonly Dictionary<string, double> _allocated = new(StringComparer.Ordinal);
     private readonly Dictionary<string, double> _staying = new(StringComparer.Ordinal);
     private readonly Dictionary<string, double> _guaranteed = new(StringComparer.Ordinal);
 
-    public string Name => Namespaces.FromStored(space);
+    public string Name => Namespaces.FromStored(ns);
 
     public QueueSettings Settings => settings;
 
@@ -68,30 +68,35 @@ internal sealed class QueueShare(string space, QueueSettings settings, IReadOnly
     {
         var used = 0.0;
         foreach (var (resource, amount) in demand)
-            used = Guaranteed(resource) is > 0 and var guaranteed
+        {
+            var guaranteed = Guaranteed(resource);
+            used = guaranteed > 0
                 ? Math.Max(used, (Allocated(resource) + (amount * earlier)) / guaranteed)
                 : double.PositiveInfinity;
+        }
         return used < 1 ? new(IsBorrowing: false, used) : new(IsBorrowing: true, LevelWith(demand, earlier));
     }
 
     /// <summary>One more such task stays within the guarantee.</summary>
     public bool Covers(ImmutableArray<Demand> demand) =>
-        demand.All(one => Allocated(one.Resource) + one.Amount <= Guaranteed(one.Resource));
+        demand.All(need => Allocated(need.Resource) + need.Amount <= Guaranteed(need.Resource));
 
     /// <summary>Whether the queue is above its guarantee and above the level in any resource.</summary>
     public bool HasSurplus(double level) => !settings.IsProtected
-        && _staying.Any(one => one.Value > Guaranteed(one.Key) && LevelOf(one.Key, one.Value) > level);
+        && _staying.Any(pair => pair.Value > Guaranteed(pair.Key) && LevelOf(pair.Key, pair.Value) > level);
 
     /// <summary>Whether the queue keeps its guarantee and the level in this resource after losing the amount.</summary>
-    public bool CanSpare(string resource, double amount, double level) =>
-        _staying.GetValueOrDefault(resource) - amount is var rest
-        && rest >= Guaranteed(resource) && LevelOf(resource, rest) >= level;
+    public bool CanSpare(string resource, double amount, double level)
+    {
+        var rest = _staying.GetValueOrDefault(resource) - amount;
+        return rest >= Guaranteed(resource) && LevelOf(resource, rest) >= level;
+    }
 
     /// <summary>The level without tasks that are stopping or evicted.</summary>
-    public double StayingLevel() => _staying.Select(one => LevelOf(one.Key, one.Value)).DefaultIfEmpty().Max();
+    public double StayingLevel() => _staying.Select(pair => LevelOf(pair.Key, pair.Value)).DefaultIfEmpty().Max();
 
     private double LevelOf(string resource, double amount) =>
-        capacity.GetValueOrDefault(resource) is > 0 and var total ? amount / ((double)total * Weight) : 0;
+        capacity.TryGetValue(resource, out var total) && total > 0 ? amount / ((double)total * Weight) : 0;
 }
 
 /// <summary>Decides which queue admits a task next: the lowest.</summary>

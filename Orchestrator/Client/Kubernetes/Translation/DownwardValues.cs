@@ -9,15 +9,19 @@ internal static class DownwardValues
 {
     /// <param name="source">has a <c>fieldRef</c> or a <c>resourceFieldRef</c></param>
     /// <returns>null if there is no value, which is reported</returns>
-    public static string? Of(Field source, Workload workload, Field? container, string space) =>
-        source["fieldRef"].Exists ? OfPod(source["fieldRef"]["fieldPath"], workload, space)
-        : source["resourceFieldRef"].Exists ? OfResource(source["resourceFieldRef"], workload, container)
-        : Refuse(source, "no source is set");
+    public static string? Of(Field source, Workload workload, Field? container, string ns)
+    {
+        if (source["fieldRef"].Exists)
+            return OfPod(source["fieldRef"]["fieldPath"], workload, ns);
+        return source["resourceFieldRef"].Exists
+            ? OfResource(source["resourceFieldRef"], workload, container)
+            : Refuse(source, "no source is set");
+    }
 
-    private static string? OfPod(Field path, Workload workload, string space) => path.Text!.Split('\'', '"') switch
+    private static string? OfPod(Field path, Workload workload, string ns) => path.Text!.Split('\'', '"') switch
     {
         ["metadata.name"] or ["metadata.labels[", "statefulset.kubernetes.io/pod-name", "]"] => workload.PodName,
-        ["metadata.namespace"] => space,
+        ["metadata.namespace"] => ns,
         ["metadata.uid"] => "{{.Task.ID}}",
         ["spec.nodeName"] => "{{.Node.Hostname}}",
         ["spec.serviceAccountName"] => TemplateText.Escape(workload.Pod["serviceAccountName"].Text ?? "default"),
@@ -37,7 +41,7 @@ internal static class DownwardValues
     private static string? OfResource(Field selector, Workload workload, Field? container)
     {
         if (selector["containerName"].Text is { } name)
-            container = Array.Find(workload.Containers, one => one["name"].Text == name);
+            container = Array.Find(workload.Containers, candidate => candidate["name"].Text == name);
         if (container is null)
             return Refuse(selector["containerName"], "expected the name of a container of the pod");
         var parts = selector["resource"].Text!.Split('.');

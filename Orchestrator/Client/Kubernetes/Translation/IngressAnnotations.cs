@@ -30,7 +30,7 @@ internal static class IngressAnnotations
     /// <summary>Parts of the names of classes whose controller is not reachable from the internet.</summary>
     private static readonly string[] PrivateClasses = ["internal", "private", "tailscale"];
 
-    /// <summary>Prefixes of annotations that only describe the object, or ask for what the gateway does.</summary>
+    /// <summary>Prefixes of annotations that only describe the object, or request what the gateway does.</summary>
     private static readonly string[] Informational =
     [
         "kubernetes.io/ingress.class", "kubernetes.io/tls-acme", "kubectl.kubernetes.io/", "cert-manager.io/",
@@ -43,36 +43,13 @@ internal static class IngressAnnotations
         var options = new OptionSet();
         foreach (var (key, annotation) in annotations.Entries)
         {
-            var text = annotation.Text ?? "";
-            switch (key.Replace(Nginx, "nginx/", StringComparison.Ordinal))
-            {
-                case var _ when key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal):
-                    options.Set(key, text, annotation);
-                    break;
-                case "nginx/whitelist-source-range" or "nginx/allowlist-source-range":
-                    options.Set(GatewayOptions.AllowedClients, text, annotation);
-                    break;
-                case "nginx/ssl-redirect":
-                    options.Set(GatewayOptions.HttpsRedirect, annotation.Flag == false ? "false" : null, annotation);
-                    break;
-                case "nginx/proxy-read-timeout":
-                    options.Set(HttpOptions.Timeout, $"{text.TrimEnd('s')}s", annotation);
-                    break;
-                case var known when TranslateLogin(known, annotation, annotations, options, files)
-                    || TranslateTraffic(known, annotation, annotations, options):
-                case var _ when Informational.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)):
-                    break;
-                case var _ when Restrictions.Any(part => key.Contains(part, StringComparison.Ordinal))
-                    || text == "internal":
-                    annotation.Error("is not supported, and the site would be open without it: use the annotations "
-                        + $"{GatewayOptions.BasicAuth.Label}, {RouteOptions.ForwardAuth.Label} or "
-                        + GatewayOptions.AllowedClients.Label);
-                    break;
-                default:
-                    annotation.Warn("has no effect: the gateway's options are the annotations swarmnet.domain.* and "
-                        + "swarmnet.http.*");
-                    break;
-            }
+            var name = key.Replace(Nginx, "nginx/", StringComparison.Ordinal);
+            if (key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal))
+                options.Set(key, annotation.Text ?? "", annotation);
+            else if (!TranslateBasics(name, annotation, options)
+                     && !TranslateLogin(name, annotation, annotations, options, files)
+                     && !TranslateTraffic(name, annotation, annotations, options))
+                ReportUnsupported(key, annotation);
         }
         AddRequestHeader("Host", annotations[Nginx + "upstream-vhost"], options);
         AddRequestHeader("X-Forwarded-Prefix", annotations[Nginx + "x-forwarded-prefix"], options);
@@ -82,6 +59,40 @@ internal static class IngressAnnotations
                 name.Error("the gateway accepts every client on all addresses of the nodes: list the allowed ones in "
                     + $"the annotation {GatewayOptions.AllowedClients.Label}");
         return options;
+    }
+
+    /// <summary>Dropping an access restriction is an error. Any other annotation only gets a warning.</summary>
+    private static void ReportUnsupported(string key, Field annotation)
+    {
+        if (Informational.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)))
+            return;
+        if (Restrictions.Any(part => key.Contains(part, StringComparison.Ordinal)) || annotation.Text == "internal")
+            annotation.Error("is not supported, and the site would be open without it: use the annotations "
+                + $"{GatewayOptions.BasicAuth.Label}, {RouteOptions.ForwardAuth.Label} or "
+                + GatewayOptions.AllowedClients.Label);
+        else
+            annotation.Warn("has no effect: the gateway's options are the annotations swarmnet.domain.* and "
+                + "swarmnet.http.*");
+    }
+
+    /// <inheritdoc cref="TranslateLogin"/>
+    private static bool TranslateBasics(string name, Field annotation, OptionSet options)
+    {
+        var text = annotation.Text ?? "";
+        switch (name)
+        {
+            case "nginx/whitelist-source-range" or "nginx/allowlist-source-range":
+                options.Set(GatewayOptions.AllowedClients, text, annotation);
+                return true;
+            case "nginx/ssl-redirect":
+                options.Set(GatewayOptions.HttpsRedirect, annotation.Flag == false ? "false" : null, annotation);
+                return true;
+            case "nginx/proxy-read-timeout":
+                options.Set(HttpOptions.Timeout, $"{text.TrimEnd('s')}s", annotation);
+                return true;
+            default:
+                return false;
+        }
     }
 
     /// <returns>false if the annotation or its value is not supported</returns>

@@ -3,10 +3,11 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Kubernetes.Translation;
 
 /// <summary>
-/// Combines the options of the routes to one workload. Those that differ become options for single routes.
+/// Combines the options of the routes to one workload. An option that all routes share becomes a label of the
+/// service. One that differs becomes a scoped (per-route) option where the gateway supports that.
 /// </summary>
 /// <param name="byHost">all routes of the namespace</param>
-internal sealed class IngressOptions(string space, ILookup<string, IngressRoute> byHost)
+internal sealed class IngressOptions(string ns, ILookup<string, IngressRoute> byHost)
 {
     public void Apply(Workload workload, IngressRoute[] routes)
     {
@@ -14,7 +15,7 @@ internal sealed class IngressOptions(string space, ILookup<string, IngressRoute>
             && routes.Any(route => route.Path.Length > 0);
         var labels = routes.ToDictionary(route => route.Name, route => LabelsOf(route, stripsAll));
         var (first, lines) = (routes[0], new List<string>());
-        foreach (var label in labels.Values.SelectMany(own => own.Keys).Distinct().Order(StringComparer.Ordinal))
+        foreach (var label in labels.Values.SelectMany(map => map.Keys).Distinct().Order(StringComparer.Ordinal))
         {
             string? ValueOf(IngressRoute route) => labels[route.Name].GetValueOrDefault(label);
 
@@ -37,20 +38,22 @@ internal sealed class IngressOptions(string space, ILookup<string, IngressRoute>
             annotation.Error("would replace the options of the Ingress routes: move it to an Ingress");
     }
 
-    /// <summary>Unlike a path of the gateway, an Ingress inherits nothing from a shorter path.</summary>
+    /// <summary>
+    /// Emits the option for each route that differs from its parent path. The gateway inherits options from a shorter
+    /// path and an Ingress does not, so an inherited value is reset where needed.
+    /// </summary>
     private static IEnumerable<ScopedOption> ItemsOf(
         ServiceOption option, IngressRoute[] routes, Func<IngressRoute, string?> valueOf)
     {
-        var restricts = option == GatewayOptions.BasicAuth || option == GatewayOptions.AllowedClients
+        var restrictsAccess = option == GatewayOptions.BasicAuth || option == GatewayOptions.AllowedClients
             || option == RouteOptions.ForwardAuth;
         foreach (var route in routes)
         {
-            var parent = routes.Where(one => one.Name != route.Name && ScopedOptions.IsUnder(route.Name, one.Name))
-                .MaxBy(one => one.Name.Length);
+            var parent = ParentOf(route, routes);
             var (value, inherited) = (valueOf(route), parent is null ? null : valueOf(parent));
             if (value == inherited)
                 continue;
-            if (restricts && inherited is not null && route.Field["pathType"].Text == "Exact")
+            if (restrictsAccess && inherited is not null && route.Field["pathType"].Text == "Exact")
                 route.Field.Error($"the paths below this one would lose the restriction of {parent!.Name}, because "
                     + "Exact is served as a prefix: use the type Prefix if that is intended");
             if (inherited is not null && (value is null || option.Type.AllowsCommas))
@@ -60,6 +63,10 @@ internal sealed class IngressOptions(string space, ILookup<string, IngressRoute>
                 yield return new ScopedOption(route.Host, route.Path, option, text);
         }
     }
+
+    private static IngressRoute? ParentOf(IngressRoute route, IngressRoute[] routes) => routes
+        .Where(other => other.Name != route.Name && ScopedOptions.IsUnder(route.Name, other.Name))
+        .MaxBy(other => other.Name.Length);
 
     private Dictionary<string, string> LabelsOf(IngressRoute route, bool stripsAll)
     {
@@ -84,11 +91,11 @@ internal sealed class IngressOptions(string space, ILookup<string, IngressRoute>
         var (name, target) = (authority.Split(':')[0], $"/{rest.FirstOrDefault()}");
         var host = name is "$host" or "$http_host" ? route.Host : name;
         if (!byHost.Contains(host))
-            return name.Contains('.') ? url : $"{scheme}//{name}.{space}.svc{authority[name.Length..]}{target}";
+            return name.Contains('.') ? url : $"{scheme}//{name}.{ns}.svc{authority[name.Length..]}{target}";
 
         // The site itself may respond with 200 to every path, which would approve every request.
-        var server = byHost[host].Where(one => ScopedOptions.IsUnder(target.Split('?')[0], one.Path))
-            .MaxBy(one => one.Path.Length);
+        var server = byHost[host].Where(other => ScopedOptions.IsUnder(target.Split('?')[0], other.Path))
+            .MaxBy(other => other.Path.Length);
         if (server is null || server.Name == route.Host || (server.Backend, server.Port) == (route.Backend, route.Port))
             return null;
         if (server.StripsPrefix)

@@ -25,7 +25,7 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         }
     }
 
-    /// <summary>TLS is an option of a service, and all services of a host must agree on it.</summary>
+    /// <summary>TLS is set per service and must agree per host, so it spreads to all backends sharing a host.</summary>
     private static HashSet<Workload> SecureBackends(IngressRoute[] routes)
     {
         var (byHost, byBackend) = (routes.ToLookup(route => route.Host), routes.ToLookup(route => route.Backend));
@@ -41,13 +41,13 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     private static void Configure(Workload workload, IngressRoute[] routes, bool isSecure)
     {
         var (options, first) = (workload.Options, routes[0]);
-        var domains = routes.Select(one => $"{one.Name}={one.Port}");
+        var domains = routes.Select(route => $"{route.Name}={route.Port}");
         options.Set(GatewayOptions.Domains, string.Join(',', domains), first.Field);
         if (!isSecure)
             options.Set(GatewayOptions.Tls, "off", first.Field);
-        else if (routes.Any(one => !one.HasTls && one.Host != AnyHost))
+        else if (routes.Any(route => !route.HasTls && route.Host != AnyHost))
             first.Field.Warn($"all hosts of {workload.Source.Name} are served over HTTPS: TLS is set per service");
-        if (routes.SelectMany(one => one.Certificate).Distinct().ToArray() is [_, ..] secrets)
+        if (routes.SelectMany(route => route.Certificate).Distinct().ToArray() is [_, ..] secrets)
             options.Set(GatewayOptions.Certificates, string.Join(',', secrets), first.Field);
     }
 
@@ -75,52 +75,66 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
         var options = IngressAnnotations.Translate(ingress.Annotations, spec["ingressClassName"], files);
         var tls = spec["tls"].Items.Select(item => (Hosts: item["hosts"].Texts, Secrets: Certificate(item))).ToArray();
         // The domain * has no certificate, so the hosts that should have one get routes of their own.
-        string[] ruled = [.. spec["rules"].Items.Select(rule => rule["host"].Text).OfType<string>()];
-        string[] others = [.. tls.SelectMany(item => item.Hosts).Except(ruled), AnyHost];
-        if (tls.Length > 0 && ruled.Length == 0 && others.Length == 1)
+        string[] ruleHosts = [.. spec["rules"].Items.Select(rule => rule["host"].Text).OfType<string>()];
+        string[] otherHosts = [.. tls.SelectMany(item => item.Hosts).Except(ruleHosts), AnyHost];
+        if (tls.Length > 0 && ruleHosts.Length == 0 && otherHosts.Length == 1)
             spec["tls"].Error("a certificate needs a host name: add hosts");
         foreach (var rule in spec["rules"].Items)
         {
             foreach (var path in rule["http"]["paths"].Items)
             {
                 var (prefix, isStripped) = ReadPath(path, ingress.Annotations[IngressAnnotations.RewriteTarget]);
-                foreach (var host in rule["host"].Text is { } named ? [named] : others)
+                foreach (var host in rule["host"].Text is { } named ? [named] : otherHosts)
                     AddRoute(host, prefix, isStripped, path, path["backend"]);
             }
         }
         if (spec["defaultBackend"] is { Exists: true } fallback)
-            foreach (var host in ruled.Concat(others))
+            foreach (var host in ruleHosts.Concat(otherHosts))
                 if (!_routes.ContainsKey(host))
                     AddRoute(host, "", false, fallback, fallback);
 
         void AddRoute(string host, string prefix, bool isStripped, Field field, Field backend)
         {
-            if (prefix is [not '/', ..] || (host + prefix).AsSpan().ContainsAny(",=\n")
-                || GatewayOptions.Domains.Validate(host + prefix) is not null
-                || (prefix.AsSpan().ContainsAny("+()$") && ingress.Annotations[IngressAnnotations.UseRegex].Exists))
+            if (!IsLiteralRoute(host, prefix, ingress))
                 field.Error($"\"{Shown.Short(host + prefix)}\" is not a host with a plain path prefix: regular "
                     + "expressions are not supported");
-            else if (Resolve(backend["service"]) is var (workload, port))
+            else if (Resolve(backend["service"]) is { } target)
             {
                 var secure = tls.Where(item => host != AnyHost && Covers(item.Hosts, host)).ToArray();
-                var route = new IngressRoute(host + prefix, workload, port, field, options)
+                Register(new IngressRoute(host + prefix, target.Workload, target.Port, field, options)
                 {
                     AuthUrl = ingress.Annotations[IngressAnnotations.AuthUrl],
                     StripsPrefix = isStripped,
                     HasTls = secure.Length > 0,
                     Certificate = [.. secure.SelectMany(item => item.Secrets)],
-                };
-                if (_routes.GetValueOrDefault(route.Name) is not { } earlier)
-                    _routes[route.Name] = route;
-                else if ((earlier.Backend, earlier.Port, earlier.StripsPrefix) != (workload, port, isStripped)
-                    || !earlier.Options.Labels.SequenceEqual(options.Labels)
-                    || earlier.AuthUrl.Text != route.AuthUrl.Text)
-                    field.Error($"the route {route.Name} is already defined differently at {earlier.Field.Place}");
-                else if (route.HasTls)
-                    _routes[route.Name] = route;
+                });
             }
         }
     }
+
+    private static bool IsLiteralRoute(string host, string prefix, KubernetesObject ingress)
+    {
+        var name = host + prefix;
+        if (prefix is [not '/', ..] || name.AsSpan().ContainsAny(",=\n"))
+            return false;
+        return GatewayOptions.Domains.Validate(name) is null
+            && !(prefix.AsSpan().ContainsAny("+()$") && ingress.Annotations[IngressAnnotations.UseRegex].Exists);
+    }
+
+    /// <summary>A route may be repeated with the same settings. The definition with TLS wins.</summary>
+    private void Register(IngressRoute route)
+    {
+        if (_routes.GetValueOrDefault(route.Name) is not { } earlier)
+            _routes[route.Name] = route;
+        else if (!HaveSameSettings(earlier, route))
+            route.Field.Error($"the route {route.Name} is already defined differently at {earlier.Field.Place}");
+        else if (route.HasTls)
+            _routes[route.Name] = route;
+    }
+
+    private static bool HaveSameSettings(IngressRoute a, IngressRoute b) =>
+        (a.Backend, a.Port, a.StripsPrefix) == (b.Backend, b.Port, b.StripsPrefix)
+        && a.Options.Labels.SequenceEqual(b.Options.Labels) && a.AuthUrl.Text == b.AuthUrl.Text;
 
     private static bool Covers(string[] hosts, string host) =>
         hosts.Length == 0 || hosts.Contains(host) || hosts.Contains($"*.{host[(host.IndexOf('.') + 1)..]}");
@@ -143,8 +157,8 @@ internal sealed class IngressRoutes(ObjectSet set, ServiceTranslation[] services
     {
         var name = backend["name"];
         var (portName, number) = (backend["port"]["name"].Text, backend["port"]["number"].Number);
-        var service = Array.Find(services, one => one.Source.Name == name.Text);
-        var port = service?.Ports.FirstOrDefault(one => portName is null ? one.Port == number : one.Name == portName);
+        var service = Array.Find(services, candidate => candidate.Source.Name == name.Text);
+        var port = service?.Ports.FirstOrDefault(p => portName is null ? p.Port == number : p.Name == portName);
         if (service is null)
             set.Unresolved(name, $"there is no Service {Shown.Short(name.Text!)}");
         else if (port is null)

@@ -45,41 +45,45 @@ internal sealed class NodePorts
                 + string.Join(" and ", service.Backends.Select(backend => backend.Source.Name)));
         var entries = new List<string>();
         foreach (var port in service.Ports)
-        {
-            var nodePort = port.Field["nodePort"];
-            if (service.Backends is not [var backend] || port.Target is null)
-                continue;
-            var isPublished = nodePort.Number > 0 && Take(PortNumbers.Of(nodePort), nodePort.Error, "");
-            if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
-                isPublished |= Take(port.Port, port.Field.Warn, ", so another one is published: see service ls");
-            if (!isPublished)
-                entries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
-            if (!isPublished && !backend.Ports.Contains(Config(0)))
-                backend.Ports.Add(Config(0));
-            if (service.Name.Spec.BySource)
-                backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
-
-            bool Take(uint number, Action<string> report, string consequence)
-            {
-                if (!_owners.TryAdd((port.Protocol, number), $"Service {service.Source.Name}"))
-                {
-                    report($"{_owners[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
-                    return false;
-                }
-                backend.Ports.Add(Config(number));
-                entries.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
-                return true;
-            }
-
-            PortConfigDto Config(uint published) => new()
-            {
-                Protocol = port.Protocol, TargetPort = port.Target.Value, PublishedPort = published,
-                PublishMode = "ingress", Name = service.PortName,
-            };
-        }
+            PublishPort(service, port, type, entries);
         var name = service.Name.Spec;
         if (entries.Count > 0)
             name.Labels = name.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal)
                 .SetItem(RolloutLabels.Published, string.Join(',', entries));
+    }
+
+    /// <summary>Publishes the nodePort and a LoadBalancer's own port; failing both, a dynamic port (0).</summary>
+    private void PublishPort(ServiceTranslation service, ServicePort port, Field type, List<string> entries)
+    {
+        var nodePort = port.Field["nodePort"];
+        if (service.Backends is not [var backend] || port.Target is not { } target)
+            return;
+        var isPublished = nodePort.Number > 0 && TryPublish(PortNumbers.Of(nodePort), nodePort.Error, "");
+        if (type.Text == "LoadBalancer" && nodePort.Number != port.Port)
+            isPublished |= TryPublish(port.Port, port.Field.Warn, ", so another one is published: see service ls");
+        if (!isPublished)
+            entries.Add(RolloutLabels.PortEntry(0, port.Port, port.Protocol));
+        if (!isPublished && !backend.Ports.Contains(Config(0)))
+            backend.Ports.Add(Config(0));
+        if (service.Name.Spec.BySource)
+            backend.Options.Set(ServiceOptions.BalanceBySource, "source", type);
+
+        bool TryPublish(uint number, Action<string> report, string consequence)
+        {
+            if (!_owners.TryAdd((port.Protocol, number), $"Service {service.Source.Name}"))
+            {
+                report($"{_owners[(port.Protocol, number)]} has port {number} of the nodes{consequence}");
+                return false;
+            }
+            backend.Ports.Add(Config(number));
+            entries.Add(RolloutLabels.PortEntry(number, port.Port, port.Protocol));
+            return true;
+        }
+
+        PortConfigDto Config(uint published) => new()
+        {
+            Protocol = port.Protocol, TargetPort = target, PublishedPort = published,
+            PublishMode = "ingress", Name = service.PortName,
+        };
     }
 }

@@ -21,7 +21,7 @@ internal static class PodAutoscalers
         {
             var target = autoscaler.Spec["scaleTargetRef"];
             var name = $"{Shown.Short(target["kind"].Text!)} {Shown.Short(target["name"].Text!)}";
-            if (set.Workloads.Find(one => Targets(autoscaler, one)) is not { } workload)
+            if (set.Workloads.Find(candidate => Targets(autoscaler, candidate)) is not { } workload)
                 autoscaler.Root.Skip(
                     $"has no effect: there is no {name} {(set.IsIncremental ? "yet" : "in these files")}");
             else if (workload.Source.Kind is "Pod" or "DaemonSet" || workload.IsJob)
@@ -37,9 +37,11 @@ internal static class PodAutoscalers
         }
     }
 
-    private static bool Targets(KubernetesObject autoscaler, Workload workload) =>
-        autoscaler.Spec["scaleTargetRef"] is var target && target["kind"].Text == workload.Source.Kind
-        && target["name"].Text == workload.Source.Name;
+    private static bool Targets(KubernetesObject autoscaler, Workload workload)
+    {
+        var target = autoscaler.Spec["scaleTargetRef"];
+        return target["kind"].Text == workload.Source.Kind && target["name"].Text == workload.Source.Name;
+    }
 
     private static void Translate(KubernetesObject autoscaler, Workload workload)
     {

@@ -33,10 +33,10 @@ internal static class PodTranslation
         var context = new ContainerTranslation(workload, set, files, volumes);
         PodContainerDto[] others =
         [
-            .. pod["initContainers"].Items.Select(container => Other(context, container,
+            .. pod["initContainers"].Items.Select(container => NonMain(context, container,
                 container["restartPolicy"].Exists ? ContainerRole.Sidecar : ContainerRole.Init)),
             .. regular.Where(container => container != main)
-                .Select(container => Other(context, container, ContainerRole.Peer)),
+                .Select(container => NonMain(context, container, ContainerRole.Peer)),
         ];
         var task = workload.Service.TaskTemplate!;
         var spec = task.ContainerSpec = context.Translate(main, ContainerRole.Main, workload.Options);
@@ -51,7 +51,7 @@ internal static class PodTranslation
         _ = pod["os"]["name"]; // the schema allows only linux
     }
 
-    private static PodContainerDto Other(ContainerTranslation context, Field container, ContainerRole role)
+    private static PodContainerDto NonMain(ContainerTranslation context, Field container, ContainerRole role)
     {
         var options = new OptionSet();
         var resources = ContainerResources.Of(container["resources"]);
@@ -106,13 +106,12 @@ internal static class PodTranslation
         }
         else
         {
-            spec.Hostname = pod["hostname"].Text is { } name ? TemplateText.Escape(name)
-                : workload.Source.Kind == "Pod" ? ObjectNames.OfHost(workload.PodName, MaxNameLength)
-                : workload.PodName;
+            spec.Hostname = HostnameOf(workload);
             workload.Options.Set(IdentityOptions.Subdomain, pod["subdomain"].Text, pod["subdomain"]);
         }
         if (pod["hostAliases"].Items is [_, ..] aliases)
-            spec.Hosts = [.. aliases.Select(one => string.Join(' ', [Address(one["ip"]), .. one["hostnames"].Texts]))];
+            spec.Hosts =
+                [.. aliases.Select(alias => string.Join(' ', [Address(alias["ip"]), .. alias["hostnames"].Texts]))];
         if (pod["dnsConfig"] is { Exists: true } dns)
             spec.DnsConfig = new DnsConfigDto
             {
@@ -122,8 +121,15 @@ internal static class PodTranslation
                     option["name"].Text + (option["value"].Text is { } value ? $":{value}" : ""))],
             };
         if (pod["securityContext"]["sysctls"].Items is [_, ..] sysctls)
-            spec.Sysctls = sysctls.DistinctBy(one => one["name"].Text).ToImmutableSortedDictionary(
-                one => one["name"].Text!, one => one["value"].Text ?? "", StringComparer.Ordinal);
+            spec.Sysctls = sysctls.DistinctBy(sysctl => sysctl["name"].Text).ToImmutableSortedDictionary(
+                sysctl => sysctl["name"].Text!, sysctl => sysctl["value"].Text ?? "", StringComparer.Ordinal);
+    }
+
+    private static string HostnameOf(Workload workload)
+    {
+        if (workload.Pod["hostname"].Text is { } name)
+            return TemplateText.Escape(name);
+        return workload.Source.Kind == "Pod" ? ObjectNames.OfHost(workload.PodName, MaxNameLength) : workload.PodName;
     }
 
     private static string Address(Field field)

@@ -18,7 +18,7 @@ internal sealed class PodVolumes
     {
         _workload = workload;
         var mounted = workload.Containers.SelectMany(container => container["volumeMounts"].Items)
-            .Select(use => use["name"].Text!).ToHashSet(StringComparer.Ordinal);
+            .Select(entry => entry["name"].Text!).ToHashSet(StringComparer.Ordinal);
         var templates = workload.Spec["volumeClaimTemplates"].Items;
         foreach (var volume in workload.Pod["volumes"].Items)
         {
@@ -52,40 +52,40 @@ internal sealed class PodVolumes
                 template.Skip("has no effect: no container mounts it");
     }
 
-    /// <returns>null if there are none</returns>
+    /// <summary>Returns the container's mounts, or null if it has none, and adds its secrets and configs.</summary>
     public List<MountDto>? Mount(Field container, FileReferences references)
     {
         var mounts = new List<MountDto>();
         var targets = new HashSet<string>(StringComparer.Ordinal);
         var files = new SortedDictionary<string, ProjectedFile>(StringComparer.Ordinal);
         // Outer directories come first, because a mount hides the files that an outer one has at its path.
-        foreach (var use in container["volumeMounts"].Items.OrderBy(use => TargetOf(use).Length))
+        foreach (var entry in container["volumeMounts"].Items.OrderBy(entry => TargetOf(entry).Length))
         {
-            var (name, target, subPath) = (use["name"].Text!, TargetOf(use), RelativePath.Of(use["subPath"]));
+            var (name, target, subPath) = (entry["name"].Text!, TargetOf(entry), RelativePath.Of(entry["subPath"]));
             if (!targets.Add(target))
-                use["mountPath"].Error($"another volume is mounted at {Shown.Short(target)}");
+                entry["mountPath"].Error($"another volume is mounted at {Shown.Short(target)}");
             foreach (var hidden in files.Keys.Where(path => RelativePath.Below(path, target) is not null).ToArray())
                 files.Remove(hidden);
             if (!_sources.TryGetValue(name, out var source))
-                use["name"].Error($"the pod has no volume {Shown.Short(name)}");
+                entry["name"].Error($"the pod has no volume {Shown.Short(name)}");
             else if (source.Files is not null)
-                mounts.AddRange(Project(source.Files, use, target, subPath, files));
+                mounts.AddRange(Project(source.Files, entry, target, subPath, files));
             else if (source.Mount is not null)
-                mounts.Add(Place(source, use, target, subPath));
+                mounts.Add(MountAt(source, entry, target, subPath));
         }
         foreach (var (path, file) in files)
             references.Add(file.File, path, file.Mode);
         return mounts.Count > 0 ? mounts : null;
     }
 
-    private static string TargetOf(Field use) =>
-        Path.TrimEndingDirectorySeparator(Path.GetFullPath(use["mountPath"].Text!, "/"));
+    private static string TargetOf(Field entry) =>
+        Path.TrimEndingDirectorySeparator(Path.GetFullPath(entry["mountPath"].Text!, "/"));
 
     private static MountDto[] Project(
-        IReadOnlyDictionary<string, ProjectedFile> all, Field use, string target, string subPath,
+        IReadOnlyDictionary<string, ProjectedFile> all, Field entry, string target, string subPath,
         SortedDictionary<string, ProjectedFile> files)
     {
-        _ = use["readOnly"]; // such files are always read-only
+        _ = entry["readOnly"]; // such files are always read-only
         if (all.TryGetValue(subPath, out var single))
         {
             files[target] = single;
@@ -96,7 +96,7 @@ internal sealed class PodVolumes
             if ((subPath.Length == 0 ? path : RelativePath.Below(path, subPath)) is { } below)
                 files[$"{target}/{below}"] = file;
         if (subPath.Length > 0 && files.Count == count)
-            use["subPath"].Warn($"the volume has no file {Shown.Short(subPath)}, so an empty directory is mounted");
+            entry["subPath"].Warn($"the volume has no file {Shown.Short(subPath)}, so an empty directory is mounted");
         // Hides the image's directory, as the volume does in Kubernetes.
         var options = new TmpfsOptionsDto { Mode = DirectoryMode, SizeBytes = 1 << 20 };
         return [new MountDto { Type = "tmpfs", Target = TemplateText.Escape(target), TmpfsOptions = options }];
@@ -126,19 +126,21 @@ internal sealed class PodVolumes
             return claims.OfClaim(claim["claimName"], _workload) is { } mount
                 ? mount with { ReadOnly = claim["readOnly"].IsOn || mount.ReadOnly }
                 : null;
-        _ = volume["ephemeral"];
-        return volume["hostPath"].Exists ? VolumeClaims.Bind(volume["hostPath"], creates: true)
-            : volume["nfs"].Exists ? VolumeClaims.Nfs(volume["nfs"], [])
+        _ = volume["ephemeral"]; // marks the field as translated: it becomes a scratch volume
+        if (volume["hostPath"].Exists)
+            return VolumeClaims.Bind(volume["hostPath"], creates: true);
+        return volume["nfs"].Exists
+            ? VolumeClaims.Nfs(volume["nfs"], [])
             : Scratch(volume["name"].Text!, volume["emptyDir"]);
     }
 
-    private MountDto Place(Source source, Field use, string target, string subPath)
+    private MountDto MountAt(Source source, Field entry, string target, string subPath)
     {
         var mount = source.Mount! with { Target = TemplateText.Escape(target) };
-        mount.ReadOnly |= use["readOnly"].IsOn;
+        mount.ReadOnly |= entry["readOnly"].IsOn;
         var isScratch = mount.VolumeOptions?.DriverConfig?.Name == PodNames.ScratchDriver;
         _workload.NeedsStopFirst |= !mount.ReadOnly && !isScratch && !source.Field["nfs"].Exists;
-        var (propagation, recursion) = (use["mountPropagation"], use["recursiveReadOnly"]);
+        var (propagation, recursion) = (entry["mountPropagation"], entry["recursiveReadOnly"]);
         if (mount.BindOptions is not { } bind)
         {
             if (propagation.Text is not (null or "None"))

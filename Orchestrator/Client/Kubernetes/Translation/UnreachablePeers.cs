@@ -14,36 +14,32 @@ internal static partial class UnreachablePeers
 
     public static void WarnOfNamespaces(IReadOnlyList<KubernetesObject> objects)
     {
-        var withPods = objects.Where(one => NamespaceTranslation.WorkloadKinds.Contains(one.Kind))
-            .Select(one => one.Namespace).ToHashSet(StringComparer.Ordinal);
-        foreach (var one in objects)
+        var withPods = objects.Where(obj => NamespaceTranslation.WorkloadKinds.Contains(obj.Kind))
+            .Select(obj => obj.Namespace).ToHashSet(StringComparer.Ordinal);
+        foreach (var obj in objects)
         {
-            if (one.Kind == "Service" && withPods.Any(space => space != one.Namespace))
-                one.Root.Warn($"is reachable only from pods of its own namespace: {Remedy}");
-            foreach (var (key, field) in one.Root.Entries.Where(entry => entry.Key is "spec" or "data" or "stringData"))
-                Scan(field, one.Namespace, isEncoded: one.Kind == KeyFiles.Secret && key == "data");
+            if (obj.Kind == "Service" && withPods.Any(ns => ns != obj.Namespace))
+                obj.Root.Warn($"is reachable only from pods of its own namespace: {Remedy}");
+            foreach (var (key, field) in obj.Root.Entries.Where(entry => entry.Key is "spec" or "data" or "stringData"))
+                Scan(field, obj.Namespace, isEncoded: obj.Kind == KeyFiles.Secret && key == "data");
         }
     }
 
     /// <summary>Most charts have a service account, but only those that call the API grant it permissions.</summary>
     public static void WarnOfApiClients(IEnumerable<Workload> workloads, ImmutableArray<Manifest> manifests)
     {
-        var byKind = manifests.Where(one => one.Kind.Contains("Role", StringComparison.Ordinal)).ToLookup(
-            one => one.Kind.Replace("Cluster", "", StringComparison.Ordinal), one => Field.Of(one, new()));
-        var empty = Roles(rules => rules.Items.Length == 0);
-        var creating = Roles(rules => rules.Items.Any(AllowsCreatingSecrets));
-        var rolesByAccount = (
-            from binding in byKind["RoleBinding"]
-            from subject in binding["subjects"].Items
-            where subject["kind"].Text == "ServiceAccount"
-            select (Account: subject["name"].Text, Role: binding["roleRef"]))
-            .ToLookup(grant => grant.Account, grant => (grant.Role["kind"].Text, grant.Role["name"].Text));
+        // ClusterRoles and ClusterRoleBindings are grouped with their namespaced counterparts.
+        var byKind = manifests.Where(obj => obj.Kind.Contains("Role", StringComparison.Ordinal)).ToLookup(
+            obj => obj.Kind.Replace("Cluster", "", StringComparison.Ordinal), obj => Field.Of(obj, new()));
+        var emptyRoles = Roles(rules => rules.Items.Length == 0);
+        var secretCreators = Roles(rules => rules.Items.Any(AllowsCreatingSecrets));
+        var rolesByAccount = RolesByAccount(byKind["RoleBinding"]);
         foreach (var workload in workloads)
         {
             var roles = rolesByAccount[workload.Pod["serviceAccountName"].Text ?? "default"];
-            if (roles.All(empty.Contains) || workload.Pod["automountServiceAccountToken"].Flag == false)
+            if (roles.All(emptyRoles.Contains) || workload.Pod["automountServiceAccountToken"].Flag == false)
                 continue;
-            workload.Source.Root.Warn(roles.Any(creating.Contains)
+            workload.Source.Root.Warn(roles.Any(secretCreators.Contains)
                 ? "probably creates Secrets through the Kubernetes API, as its role allows. All calls to that API "
                     + "fail: turn off the features that need them, such as generated certificates, and create these "
                     + "Secrets yourself"
@@ -58,13 +54,20 @@ internal static partial class UnreachablePeers
         ];
     }
 
+    private static ILookup<string?, (string? Kind, string? Name)> RolesByAccount(IEnumerable<Field> bindings) => (
+        from binding in bindings
+        from subject in binding["subjects"].Items
+        where subject["kind"].Text == "ServiceAccount"
+        select (Account: subject["name"].Text, Role: binding["roleRef"]))
+        .ToLookup(grant => grant.Account, grant => (grant.Role["kind"].Text, grant.Role["name"].Text));
+
     private static bool AllowsCreatingSecrets(Field rule) =>
         rule["resources"].Texts.Contains("secrets") && rule["verbs"].Texts.Any(verb => verb is "create" or "*");
 
-    private static void Scan(Field field, string space, bool isEncoded)
+    private static void Scan(Field field, string ns, bool isEncoded)
     {
         foreach (var child in field.Items.Concat(field.Entries.Select(entry => entry.Field)))
-            Scan(child, space, isEncoded);
+            Scan(child, ns, isEncoded);
         var text = field.Text ?? "";
         if (isEncoded && Base64.IsValid(text))
             text = Encoding.UTF8.GetString(Convert.FromBase64String(text));
@@ -76,8 +79,8 @@ internal static partial class UnreachablePeers
             var other = host.Groups["space"].Value;
             if (host.Value == "kubernetes.default.svc")
                 field.Warn($"calls to {host.Value} fail: there is no Kubernetes API");
-            else if (other != space && host.Value != $"{ClusterDomain.DnsServer}.svc")
-                field.Warn($"{host.Value} is in namespace {other}, and does not resolve in {space}: {Remedy}");
+            else if (other != ns && host.Value != $"{ClusterDomain.DnsServer}.svc")
+                field.Warn($"{host.Value} is in namespace {other}, and does not resolve in {ns}: {Remedy}");
         }
     }
 

@@ -5,14 +5,14 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The PersistentVolumes of all namespaces, each of which one claim can take.</summary>
+/// <summary>The PersistentVolumes of all namespaces. Each binds to at most one PersistentVolumeClaim.</summary>
 internal sealed class PersistentVolumes(KubernetesObject[] all)
 {
-    private readonly List<KubernetesObject> _free = [.. all.OrderBy(one => one.Name, StringComparer.Ordinal)];
+    private readonly List<KubernetesObject> _free = [.. all.OrderBy(obj => obj.Name, StringComparer.Ordinal)];
     private readonly HashSet<KubernetesObject> _matched = [];
     private readonly HashSet<KubernetesObject> _mounted = [];
 
-    /// <summary>Whether it names its volume, or a volume names it. Such claims choose first.</summary>
+    /// <summary>Whether the claim is pre-bound by volumeName or claimRef. Such claims are bound first.</summary>
     public bool IsReserved(KubernetesObject claim) =>
         claim.Spec["volumeName"].Text is not null || _free.Exists(volume => IsFor(volume, claim));
 
@@ -21,9 +21,9 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
     {
         var (name, storageClass) = (claim.Spec["volumeName"], claim.Spec["storageClassName"]);
         var selector = LabelSelector.Of(claim.Spec["selector"]);
-        var found = name.Text is not null ? _free.Find(volume => volume.Name == name.Text)
-            : _free.Find(volume => IsFor(volume, claim))
-            ?? Match(claim, selector);
+        var found = name.Text is not null
+            ? _free.Find(volume => volume.Name == name.Text)
+            : _free.Find(volume => IsFor(volume, claim)) ?? Match(claim, selector);
         if (found is not null)
             _free.Remove(found);
         else if (name.Text is not null)
@@ -62,11 +62,14 @@ internal sealed class PersistentVolumes(KubernetesObject[] all)
         return matches[0];
     }
 
-    private static bool IsFor(KubernetesObject volume, KubernetesObject claim) => volume.Spec["claimRef"] is var to
-        && (to["name"].Text, to["namespace"].Text ?? claim.Namespace) == (claim.Name, claim.Namespace);
+    private static bool IsFor(KubernetesObject volume, KubernetesObject claim)
+    {
+        var claimRef = volume.Spec["claimRef"];
+        return (claimRef["name"].Text, claimRef["namespace"].Text ?? claim.Namespace) == (claim.Name, claim.Namespace);
+    }
 }
 
-/// <summary>The claims of a namespace, and what mounting one means.</summary>
+/// <summary>Translates the PersistentVolumeClaims of a namespace into mounts.</summary>
 internal sealed class VolumeClaims
 {
     public const string Kind = "PersistentVolumeClaim";
@@ -92,7 +95,7 @@ internal sealed class VolumeClaims
         foreach (var name in workload.SharedClaims)
             if (set.Find(Kind, name)?.Spec["accessModes"] is { } modes
                 && modes.Texts.Contains("ReadWriteOncePod")
-                && (workload.Replicas > 1 || set.Workloads.Count(one => one.SharedClaims.Contains(name)) > 1))
+                && (workload.Replicas > 1 || set.Workloads.Count(obj => obj.SharedClaims.Contains(name)) > 1))
                 modes.Error("ReadWriteOncePod allows one pod, but several mount the claim");
     }
 
@@ -197,7 +200,7 @@ internal sealed class VolumeClaims
         return mount;
     }
 
-    /// <summary>Like a Kubernetes volume, it starts empty whatever the image has there, and anyone can write.</summary>
+    /// <summary>As in Kubernetes, the volume is world-writable and is not populated from the image.</summary>
     private MountDto Named(string name) => new()
     {
         Type = "volume",

@@ -31,9 +31,13 @@ internal static class FileBits
         var digits = text.StartsWith(Octal, StringComparison.Ordinal) ? text[Octal.Length..] : text;
         uint bits = 0;
         foreach (var digit in digits)
-            bits = digit is >= '0' and <= '7' && (bits * 8) + (uint)(digit - '0') is <= MaxMode and var next
-                ? next
-                : throw InvalidMode();
+        {
+            if (digit is < '0' or > '7')
+                throw InvalidMode();
+            bits = (bits * 8) + (uint)(digit - '0');
+            if (bits > MaxMode)
+                throw InvalidMode();
+        }
         return digits.Length > 0 ? bits : throw InvalidMode();
     }
 

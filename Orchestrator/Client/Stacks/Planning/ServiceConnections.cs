@@ -50,7 +50,7 @@ internal sealed class ServiceConnections
     /// <summary>The keys of the service's networks.</summary>
     public static IEnumerable<string> NetworksOf(Section service)
     {
-        if (NamesNetworks(service))
+        if (ListsNetworks(service))
             return service.Parts(Networks).Select(network => network.Key);
         return service.Text(Mode) is { } mode && IsSupported(mode) ? [] : [StackNetworks.Default];
     }
@@ -58,17 +58,19 @@ internal sealed class ServiceConnections
     private static bool IsSupported(string mode) =>
         NodeLocal.Contains(mode) || mode.StartsWith(ServicePrefix, StringComparison.Ordinal);
 
-    private static bool NamesNetworks(Section service) =>
+    private static bool ListsNetworks(Section service) =>
         service.Find(Networks) is not (null or YamlList { Items.IsEmpty: true } or YamlMap { Entries.IsEmpty: true });
 
     private static bool IsAvailable(string mode, Section service)
     {
-        var problem = NamesNetworks(service) ? "it cannot be combined with networks. Remove one of the two keys"
-            : IsSupported(mode) ? null
+        var hasNetworks = ListsNetworks(service);
+        if (!hasNetworks && IsSupported(mode))
+            return true;
+        var problem = hasNetworks
+            ? "it cannot be combined with networks. Remove one of the two keys"
             : "the supported values are host, none, bridge and service:NAME";
-        if (problem is not null)
-            service.Warning(Mode, $"{Shown.Short(mode)} has no effect: {problem}");
-        return problem is null;
+        service.Warning(Mode, $"{Shown.Short(mode)} has no effect: {problem}");
+        return false;
     }
 
     private static IReadOnlyList<NetworkAttachmentDto> Attach(string key, Section service, Stack stack)
@@ -87,11 +89,11 @@ internal sealed class ServiceConnections
             if (stack.Networks.Use(network, options.Place, service.At(Networks)) is { } name)
                 attachments.Add(Attach(name, key, aliases, stack.Services.Aliases.Of(key, network), driverOptions));
         }
-        if (!NamesNetworks(service)
+        if (!ListsNetworks(service)
             && stack.Networks.Use(StackNetworks.Default, service.Place, service.Path) is { } common)
             attachments.Add(Attach(common, key, null, stack.Services.Aliases.Of(key, StackNetworks.Default), null));
-        foreach (var twice in attachments.GroupBy(one => one.Target).Where(group => group.Count() > 1))
-            service.Error(Networks, $"{twice.Count()} entries refer to the network {twice.Key}: keep only one");
+        foreach (var same in attachments.GroupBy(entry => entry.Target).Where(group => group.Count() > 1))
+            service.Error(Networks, $"{same.Count()} entries refer to the network {same.Key}: keep only one");
         return [.. attachments.OrderBy(attachment => attachment.Target, StringComparer.Ordinal)];
     }
 

@@ -19,7 +19,7 @@ internal static class ServiceDomains
             if ((GatewayRules.Owns(label) || label == NetworkPolicyOptions.AllowFrom.Label)
                 && labels.GetValueOrDefault(label) != text)
                 service.Error("labels", $"{label} has no effect as a container label: move it to {Labels}");
-        // The preview may have to omit these labels, so the managers would see them too late.
+        // The preview may have to omit these labels, so the managers would validate them too late.
         foreach (var problem in GatewayRules.InvalidLabels(labels))
             service.Error(Labels, problem);
         labels = WithCallers(GatewayOptions.RenameSecrets(labels, stack.Secrets.NameInCluster), stack);
@@ -40,16 +40,16 @@ internal static class ServiceDomains
                     : caller)))
             : labels;
 
-    /// <summary>The managers see a new secret only after the deployment has begun.</summary>
+    /// <summary>Validates htpasswd files early: the managers see a new secret only during the deployment.</summary>
     private static void CheckPasswords(ImmutableSortedDictionary<string, string> labels, Section service, Stack stack)
     {
         foreach (var name in GatewayOptions.PasswordFilesOf(labels).Distinct())
-            if (stack.Secrets.Wanted.FirstOrDefault(one => one.Name == name)?.Request?.Data is { IsEmpty: false } data
+            if (stack.Secrets.Wanted.FirstOrDefault(f => f.Name == name)?.Request?.Data is { IsEmpty: false } data
                 && HtpasswdFile.Problem(data.Span) is { } problem)
                 service.Error(Labels, $"{GatewayOptions.BasicAuth.Label}: secret {name}: {problem}");
     }
 
-    /// <summary>The managers check each service before the others exist.</summary>
+    /// <summary>Finds route conflicts within the stack: the managers check a service before the rest exist.</summary>
     private static void CheckRoutes(ImmutableSortedDictionary<string, string> labels, Section service, Stack stack)
     {
         var tls = GatewayOptions.Tls.Read(labels);
@@ -64,6 +64,7 @@ internal static class ServiceDomains
         }
     }
 
+    /// <summary>Takes the gateway's target port from <c>expose</c>, unless another setting determines it.</summary>
     private static ImmutableSortedDictionary<string, string> WithExposedPort(
         ImmutableSortedDictionary<string, string> labels, ServiceSpecDto spec, Section service)
     {
@@ -76,8 +77,10 @@ internal static class ServiceDomains
         int[] exposed = [.. service.Texts(Expose).SelectMany(text => TcpPorts(text, service)).Distinct()];
         var published = (spec.EndpointSpec?.Ports ?? []).Where(port => port.Protocol is null or "tcp")
             .Select(port => port.TargetPort);
-        if (exposed.Length == 0 || domains.All(route => route.Port > 0) || labels.ContainsKey(GatewayOptions.Port.Label)
-            || HttpOptions.Ports.Read(labels).Length == 1 || published.Distinct().Count() == 1)
+        if (exposed.Length == 0)
+            return labels;
+        var isExplicit = domains.All(route => route.Port > 0) || labels.ContainsKey(GatewayOptions.Port.Label);
+        if (isExplicit || HttpOptions.Ports.Read(labels).Length == 1 || published.Distinct().Count() == 1)
             return labels;
         var chosen = exposed is [var only] ? only : Array.Find(exposed, port => port == GatewayRules.HttpPort);
         if (chosen > 0)

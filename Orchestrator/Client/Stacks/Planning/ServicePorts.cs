@@ -18,9 +18,9 @@ internal static class ServicePorts
             try
             {
                 if (item is YamlText text)
-                    ports.AddRange(Short(text, service));
+                    ports.AddRange(ParseShort(text, service));
                 else if (service.Of(item, service.At(Key)) is { } part)
-                    ports.AddRange(Long(part));
+                    ports.AddRange(ParseLong(part));
             }
             catch (FormatException e)
             {
@@ -36,7 +36,7 @@ internal static class ServicePorts
             : [.. ports.OrderBy(port => port.PublishedPort).ThenBy(port => port.TargetPort)];
     }
 
-    private static IEnumerable<PortConfigDto> Short(YamlText text, Section service)
+    private static IEnumerable<PortConfigDto> ParseShort(YamlText text, Section service)
     {
         var written = ShortPort.Of(text.Text);
         var protocol = ParseProtocol(written.Protocol);
@@ -45,8 +45,8 @@ internal static class ServicePorts
         if (written.HostIp.Length > 0 && !IPAddress.TryParse(written.HostIp, out _))
             throw new FormatException($"\"{Shown.Short(text.Text)}\" has too many parts: {Example}");
         var address = written.HostIp.Length > 0 ? ParseAddress(written.HostIp) : "";
-        var isLocal = IsSpecific(address);
-        if (isLocal)
+        var isHostMode = IsSpecific(address);
+        if (isHostMode)
             service.Warning(Key, HostModeWarning(address), text.Place);
         if (published is { } outside && target.Count > 1 && outside.Count != target.Count)
             throw new FormatException(
@@ -56,13 +56,13 @@ internal static class ServicePorts
             Protocol = protocol,
             TargetPort = target.First + (target.Count == 1 ? 0 : (uint)i),
             PublishedPort = published is { } range ? range.First + (uint)i : 0,
-            PublishMode = isLocal ? "host" : "ingress",
-            HostIp = isLocal ? address : null,
-            PublishedPortEnd = isLocal ? 0 : null,
+            PublishMode = isHostMode ? "host" : "ingress",
+            HostIp = isHostMode ? address : null,
+            PublishedPortEnd = isHostMode ? 0 : null,
         });
     }
 
-    private static IEnumerable<PortConfigDto> Long(Section port)
+    private static IEnumerable<PortConfigDto> ParseLong(Section port)
     {
         var target = port.Text("target") is { } inside ? ParseRange(inside) : throw new FormatException(
             "target is missing: specify the container port");
@@ -104,7 +104,7 @@ internal static class ServicePorts
         ? address.ToString()
         : throw new FormatException($"host_ip: \"{Shown.Short(text)}\" is not a valid IP address");
 
-    /// <summary>The routing mesh listens on all addresses, so it would open what the file restricts.</summary>
+    /// <summary>A specific address needs host mode, because the routing mesh listens on all addresses.</summary>
     private static bool IsSpecific(string address) => address is not ("" or "0.0.0.0" or "::");
 
     private static string HostModeWarning(string address) =>
@@ -128,7 +128,11 @@ internal static class ServicePorts
         _ => throw new FormatException($"\"{Shown.Short(text)}\" is not a valid protocol: use tcp, udp or sctp"),
     };
 
-    private static PortRange ParseRange(string text) =>
-        PortRange.Parse(Shown.Short(text), Example) is var range && range.Count <= MaxPorts ? range
-        : throw new FormatException($"the range {text} has more than {MaxPorts} ports");
+    private static PortRange ParseRange(string text)
+    {
+        var range = PortRange.Parse(Shown.Short(text), Example);
+        return range.Count <= MaxPorts
+            ? range
+            : throw new FormatException($"the range {text} has more than {MaxPorts} ports");
+    }
 }

@@ -49,8 +49,8 @@ internal sealed class StackContents
                 Add(references, Reference(text.Text, text.Place, service, null));
             else if (service.Of(item, service.At(_kind)) is { } part)
                 Add(references, Reference(part.Text("source") ?? "", part.PlaceOf("source"), service, part));
-        foreach (var twice in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
-            service.Error(_kind, $"{twice.Count()} entries have the target {twice.Key}: give each a different target");
+        foreach (var same in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
+            service.Error(_kind, $"{same.Count()} entries have the target {same.Key}: give each a different target");
         return [.. references.OrderBy(reference => reference.Name, StringComparer.Ordinal)];
     }
 
@@ -140,8 +140,11 @@ internal sealed class StackContents
         }
         if (hasDriver)
             return [];
-        var data = file is not null ? ReadFile(key, content, file)
-            : (text ?? ValueOf(content, variable!)) is { } value ? Encoding.UTF8.GetBytes(value) : null;
+        byte[]? data = null;
+        if (file is not null)
+            data = ReadFile(key, content, file);
+        else if ((text ?? ValueOf(content, variable!)) is { } value)
+            data = Encoding.UTF8.GetBytes(value);
         var limit = _kind == Secrets ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         if (data?.Length >= limit)
             content.Error($"the content is too large ({data.Length} bytes): it must be smaller than {limit} bytes");

@@ -31,6 +31,8 @@ internal sealed class VariableText
             ? new VariableText(text, valueOf, onUnset, onKept).Read(isUsed: true, depth: 0)
             : text;
 
+    /// <param name="isUsed">false inside an operand that is discarded, where unset variables are not reported</param>
+    /// <param name="depth">the number of enclosing braces; above 0, reading stops at the closing brace</param>
     private string Read(bool isUsed, int depth)
     {
         if (depth > MaxDepth)
@@ -38,8 +40,8 @@ internal sealed class VariableText
         var result = new StringBuilder();
         while (_at < _text.Length && (depth == 0 || _text[_at] != '}'))
         {
-            var plain = _text.AsSpan(_at).IndexOfAny('$', depth == 0 ? '$' : '}');
-            var end = plain < 0 ? _text.Length : _at + plain;
+            var literalLength = _text.AsSpan(_at).IndexOfAny('$', depth == 0 ? '$' : '}');
+            var end = literalLength < 0 ? _text.Length : _at + literalLength;
             result.Append(_text, _at, end - _at);
             _at = end;
             if (_at < _text.Length && _text[_at] == '$')
@@ -79,18 +81,19 @@ internal sealed class VariableText
             return value ?? Unset(name, isUsed);
         if (Accept(':') && value?.Length == 0)
             value = null;
-        var sign = _at < _text.Length ? _text[_at++] : '\0';
-        if (sign is not ('-' or '?' or '+'))
+        var op = _at < _text.Length ? _text[_at++] : '\0';
+        if (op is not ('-' or '?' or '+'))
             throw new FormatException(
                 $"${{{name} is not closed by a }}: write ${{{name}}}, or ${{{name}:-text}} with a default");
-        var other = Read(isUsed && (sign == '+') == value is not null, depth + 1);
+        var usesOperand = op == '+' ? value is not null : value is null;
+        var operand = Read(isUsed && usesOperand, depth + 1);
         if (!Accept('}'))
-            throw new FormatException($"${{{name}{sign} is not closed by a }}");
-        return sign switch
+            throw new FormatException($"${{{name}{op} is not closed by a }}");
+        return op switch
         {
-            '+' => value is null ? "" : other,
-            '-' => value ?? other,
-            _ => value ?? (isUsed ? throw Missing(name, other) : ""),
+            '+' => value is null ? "" : operand,
+            '-' => value ?? operand,
+            _ => value ?? (isUsed ? throw Missing(name, operand) : ""),
         };
     }
 

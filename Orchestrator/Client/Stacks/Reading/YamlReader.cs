@@ -37,8 +37,8 @@ internal sealed partial class YamlReader
         new YamlReader(text.Replace("\n\uFEFF", "\n", StringComparison.Ordinal), file, problems),
         reader => reader.ReadDocument());
 
-    /// <summary>Every document. A key may be repeated with the same scalar, as templates often do.</summary>
-    /// <param name="parts">of one file, each with the number of its first line</param>
+    /// <summary>Reads all documents. A key may be repeated with the same scalar, as templates often do.</summary>
+    /// <param name="parts">the parts of one file, each with the number of its first line</param>
     /// <exception cref="ComposeException">the text is invalid or too large</exception>
     public static List<YamlValue> ReadAll(
         IEnumerable<(string Text, int Line)> parts, ComposeFile file, ProblemList problems)
@@ -64,22 +64,22 @@ internal sealed partial class YamlReader
             return read(reader);
         }
         catch (YamlException e) when (e.Message.Contains("extra spaces in first line", StringComparison.Ordinal)
-            && LeadingBlankLine().Replace(reader._text, "") is var text && text != reader._text)
+            && LeadingBlankLine().IsMatch(reader._text))
         {
-            // The scanner refuses this valid form, which Helm's nindent produces.
-            return Parse(new(text, reader._file, reader._problems)
+            // The scanner rejects this valid form, which Helm's nindent produces. Retry without the spaces.
+            return Parse(new(LeadingBlankLine().Replace(reader._text, ""), reader._file, reader._problems)
             {
                 _allowsRepeats = reader._allowsRepeats, _linesBefore = reader._linesBefore, _weight = weight,
             }, read);
         }
         catch (YamlException e)
         {
-            throw reader.Unseen(e) ?? reader.NoYaml(e.Start, e.Message);
+            throw reader.WhitespaceError(e) ?? reader.SyntaxError(e.Start, e.Message);
         }
         catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {
             // The parser throws these for indicator characters in an unexpected position.
-            throw reader.NoYaml(reader._last, "unexpected character");
+            throw reader.SyntaxError(reader._last, "unexpected character");
         }
     }
 
@@ -89,12 +89,12 @@ internal sealed partial class YamlReader
 
     private YamlValue ReadDocument()
     {
-        Take();
-        if (Take() is StreamEnd)
+        NextEvent();
+        if (NextEvent() is StreamEnd)
             return YamlText.Null(new ComposePlace(_file, 1));
         var value = ReadValue(0);
-        Take();
-        var next = Take();
+        NextEvent();
+        var next = NextEvent();
         return next is StreamEnd ? value
             : throw ErrorAt(next, "a second YAML document starts here: move it to a separate file");
     }
@@ -102,21 +102,21 @@ internal sealed partial class YamlReader
     private List<YamlValue> ReadDocuments()
     {
         var documents = new List<YamlValue>();
-        Take();
-        while (Take() is not StreamEnd)
+        NextEvent();
+        while (NextEvent() is not StreamEnd)
         {
             documents.Add(ReadValue(0));
-            Take();
+            NextEvent();
             _anchors.Clear();
         }
         return documents;
     }
 
-    private ComposeException NoYaml(Mark at, string why) => OtherSyntax(at) ?? _problems.Fatal(PlaceOf(at),
+    private ComposeException SyntaxError(Mark at, string why) => NonYamlError(at) ?? _problems.Fatal(PlaceOf(at),
         $"invalid YAML: {why.TrimEnd('.')}; check the indentation and quotes in this line and the adjacent lines");
 
-    /// <summary>Markdown or a template, in the line of an error or an adjacent one.</summary>
-    private ComposeException? OtherSyntax(Mark at)
+    /// <summary>Detects Markdown or a template in the line of an error or an adjacent one.</summary>
+    private ComposeException? NonYamlError(Mark at)
     {
         foreach (var (index, line) in _text.Split('\n').Index().Skip((int)at.Line - 2).Take(3))
         {
@@ -137,7 +137,7 @@ internal sealed partial class YamlReader
     private static partial Regex UnquotedTemplate();
 
     /// <summary>Detects tabs and non-breaking spaces in the line of the error or the previous one.</summary>
-    private ComposeException? Unseen(YamlException error)
+    private ComposeException? WhitespaceError(YamlException error)
     {
         var lines = _text.ReplaceLineEndings("\n").Split('\n');
         // For a tab, the parser reports the line where the enclosing map begins.
@@ -158,7 +158,7 @@ internal sealed partial class YamlReader
 
     private static bool IsAfterColon(string text) => text.Contains($":{HardSpace}", StringComparison.Ordinal);
 
-    private ParsingEvent Take()
+    private ParsingEvent NextEvent()
     {
         var next = _parser.Consume<ParsingEvent>();
         _last = next.End;
@@ -167,26 +167,26 @@ internal sealed partial class YamlReader
 
     private YamlValue ReadValue(int depth)
     {
-        var next = Take();
+        var next = NextEvent();
         if (depth > MaxDepth)
             throw ErrorAt(next, $"this value is nested more than {MaxDepth} levels deep");
         if (next is AnchorAlias { Value.Value: var alias })
-            return Count(next, _anchors.GetValueOrDefault(alias)
+            return AddWeight(next, _anchors.GetValueOrDefault(alias)
                 ?? throw ErrorAt(next, $"alias *{alias} is used before anchor &{alias} is fully defined"));
         var place = PlaceOf(next.Start);
         var value = next switch
         {
             Scalar text when text.Value.Contains('\0', StringComparison.Ordinal) =>
                 throw ErrorAt(next, "the value contains a NUL byte"),
-            Scalar { Style: ScalarStyle.Plain, Value: var words } when words.StartsWith(HardSpace)
-                || IsAfterColon(words) => throw ErrorAt(next, HardSpaceError),
-            Scalar text => Count(next, ReadText(text, place)),
+            Scalar { Style: ScalarStyle.Plain, Value: var scalar } when scalar.StartsWith(HardSpace)
+                || IsAfterColon(scalar) => throw ErrorAt(next, HardSpaceError),
+            Scalar text => AddWeight(next, ReadText(text, place)),
             SequenceStart => ReadList(place, depth),
             MappingStart => ReadMap(place, depth),
             _ => throw ErrorAt(next, "invalid YAML: a value is missing here"),
         };
         var node = (NodeEvent)next;
-        value = Marked(value, node);
+        value = ApplyTag(value, node);
         if (!node.Anchor.IsEmpty)
             _anchors[node.Anchor.Value] = value;
         return value;
@@ -204,14 +204,14 @@ internal sealed partial class YamlReader
     private static bool IsText(Scalar text) =>
         text.Style != ScalarStyle.Plain || (!text.Tag.IsEmpty && text.Tag.Value == "tag:yaml.org,2002:str");
 
-    private YamlValue Count(ParsingEvent at, YamlValue value)
+    private YamlValue AddWeight(ParsingEvent at, YamlValue value)
     {
         _weight += value.Weight;
         return _weight <= Heaviest ? value
             : throw ErrorAt(at, $"with all aliases expanded, the file is larger than {Heaviest / 1_000_000} MB");
     }
 
-    private YamlValue Marked(YamlValue value, NodeEvent node) => node.Tag.IsEmpty ? value : node.Tag.Value switch
+    private YamlValue ApplyTag(YamlValue value, NodeEvent node) => node.Tag.IsEmpty ? value : node.Tag.Value switch
     {
         "!reset" => YamlText.Null(value.Place) with { Mark = YamlMark.Reset },
         "!override" => value with { Mark = YamlMark.Override },
@@ -229,33 +229,33 @@ internal sealed partial class YamlReader
 
     private YamlMap ReadMap(ComposePlace place, int depth)
     {
-        var own = new Dictionary<string, YamlEntry>(StringComparer.Ordinal);
+        var byKey = new Dictionary<string, YamlEntry>(StringComparer.Ordinal);
         var entries = ImmutableArray.CreateBuilder<YamlEntry>();
         var merged = new List<YamlMap>();
         while (!Ends<MappingEnd>())
         {
             if (ReadValue(depth + 1) is not YamlText key)
-                throw OtherSyntax(_last) ?? _problems.Fatal(place, "a list or a map cannot be used as a key");
+                throw NonYamlError(_last) ?? _problems.Fatal(place, "a list or a map cannot be used as a key");
             var value = ReadValue(depth + 1);
             var added = new YamlEntry(key.Text, key.Place, value);
             if (key is { Text: MergeKey, IsQuoted: false })
-                merged.AddRange(Sources(value));
-            else if (own.TryAdd(key.Text, added))
+                merged.AddRange(MergeSources(value));
+            else if (byKey.TryAdd(key.Text, added))
                 entries.Add(added);
             else if (!(_allowsRepeats && value is YamlText { Text: var text }
-                && text == (own[key.Text].Value as YamlText)?.Text))
+                && text == (byKey[key.Text].Value as YamlText)?.Text))
                 _problems.Error(
-                    key.Place, $"duplicate key {key.Text}: first defined on line {own[key.Text].KeyPlace.Line}");
+                    key.Place, $"duplicate key {key.Text}: first defined on line {byKey[key.Text].KeyPlace.Line}");
         }
         foreach (var entry in merged.SelectMany(source => source.Entries))
-            if (own.TryAdd(entry.Key, entry))
+            if (byKey.TryAdd(entry.Key, entry))
                 entries.Add(entry);
         return new YamlMap(entries.ToImmutable(), place);
     }
 
-    private IEnumerable<YamlMap> Sources(YamlValue merged) => merged switch
+    private IEnumerable<YamlMap> MergeSources(YamlValue merged) => merged switch
     {
-        YamlMap one => [one],
+        YamlMap map => [map],
         YamlList list when list.Items.All(item => item is YamlMap) => list.Items.Cast<YamlMap>(),
         _ => throw _problems.Fatal(merged.Place, "<< requires a map or a list of maps, as in <<: *defaults"),
     };
