@@ -31,10 +31,13 @@ internal static class TypeForm
     }
 
     /// <summary>The name of a record's or union's formatter, in the type's namespace.</summary>
-    public static string FormatterNameOf(INamedTypeSymbol type) =>
-        type.ContainingType is { } outer && FormatterNameOf(outer) is var around
-            ? $"{around.Substring(0, around.Length - "Formatter".Length)}_{type.Name}Formatter"
-            : $"{type.ContainingNamespace.ToDisplayString()}.{type.Name}Formatter";
+    public static string FormatterNameOf(INamedTypeSymbol type)
+    {
+        if (type.ContainingType is not { } outer)
+            return $"{type.ContainingNamespace.ToDisplayString()}.{type.Name}Formatter";
+        var outerName = FormatterNameOf(outer);
+        return $"{outerName.Substring(0, outerName.Length - "Formatter".Length)}_{type.Name}Formatter";
+    }
 
     /// <summary>The suffix of the reader method for a number, enum or bool; null for other types.</summary>
     public static string? NumberOf(ITypeSymbol type) =>

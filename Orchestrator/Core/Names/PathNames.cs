@@ -5,13 +5,13 @@ namespace Orchestrator.Core.Names;
 
 /// <summary>
 /// The names of project paths (<c>./data</c>, <c>./../data</c>, <c>~/data</c>), which are the same in every checkout,
-/// and of the volumes and secrets that stand for them. Changing the latter would hide data. Pure.
+/// and of the volumes and secrets that represent them. Changing the encoding would orphan existing data. Pure.
 /// </summary>
 internal static class PathNames
 {
     public const string Project = "./.";
 
-    /// <summary>Of a secret.</summary>
+    /// <summary>The maximum length of a secret's name.</summary>
     private const int MaxLength = 64;
 
     private const int HashDigits = 10;
@@ -53,16 +53,19 @@ internal static class PathNames
             yield return name[..end] == "." ? Project : name[..end];
     }
 
+    /// <summary>Replaces slashes with dots if that is reversible and fits. Otherwise the name ends in a hash.</summary>
     private static string Encode(string prefix, string name)
     {
         var path = name.StartsWith("./", StringComparison.Ordinal) ? name[2..] : name;
-        if (prefix.Length + path.Length <= MaxLength && path.Length > 0 && char.IsAsciiLetterOrDigit(path[^1])
-            && !path.Contains("--", StringComparison.Ordinal)
-            && path.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '/' or '-' or '_'))
+        if (prefix.Length + path.Length <= MaxLength && IsReversible(path))
             return prefix + path.Replace('/', '.');
         var readable = prefix + string.Concat(path.Select(c => char.IsAsciiLetterOrDigit(c) ? c : '-')).Trim('-');
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(prefix + name));
         var suffix = "--" + Convert.ToHexStringLower(hash)[..HashDigits];
         return readable[..Math.Min(readable.Length, MaxLength - suffix.Length)] + suffix;
     }
+
+    private static bool IsReversible(string path) =>
+        path is [.., var last] && char.IsAsciiLetterOrDigit(last) && !path.Contains("--", StringComparison.Ordinal)
+        && path.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '/' or '-' or '_');
 }

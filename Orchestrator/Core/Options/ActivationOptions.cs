@@ -3,7 +3,7 @@ using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The <see cref="ServiceOptions"/> for scaling to zero, and for requests that wait for a task.</summary>
+/// <summary>The <see cref="ServiceOptions"/> for scaling to zero. A held request waits in a proxy for a task.</summary>
 public static class ActivationOptions
 {
     public static readonly ServiceOption<TimeSpan> Idle = new(
@@ -52,18 +52,20 @@ public static class ActivationOptions
         ? new() { Timeout = HoldTimeout.Of(spec), MaxRequests = HoldLimit.Of(spec), IsInterrupted = isInterrupted }
         : null;
 
-    /// <summary>Its proxy would refuse the requests for a service without tasks.</summary>
+    /// <summary>Whether the node's proxy would refuse the requests for a service without tasks.</summary>
     public static bool CannotHold(Node? node) => node is { IsDown: false, Description.Networking: not null }
         && !node.Description.Abilities.HasFlag(AgentAbilities.Activation);
 
     /// <returns>why the spec cannot have a minimum of 0, or null</returns>
-    public static string? ConflictOf(ServiceSpec spec) =>
-        !GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec)
-            ? "min=0 needs the proxy to hold the first request: add --domain or --http-port, or set min=1"
-        : spec.Endpoint is { Ports.IsEmpty: false }
-            ? "min=0 cannot be used with published ports, whose connections bypass the proxy and would neither wake "
-                + "the service nor keep it running: remove the ports, or set min=1"
-        : null;
+    public static string? ConflictOf(ServiceSpec spec)
+    {
+        if (!GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec))
+            return "min=0 needs the proxy to hold the first request: add --domain or --http-port, or set min=1";
+        if (spec.Endpoint is { Ports.IsEmpty: false })
+            return "min=0 cannot be used with published ports, whose connections bypass the proxy and would neither "
+                + "wake the service nor keep it running: remove the ports, or set min=1";
+        return null;
+    }
 
     private static string? Unused(ServiceOption option, ServiceSpec spec) => AutoscaleOptions.Of(spec) is { Min: 0 }
         ? null

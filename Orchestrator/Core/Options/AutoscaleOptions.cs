@@ -10,10 +10,7 @@ public static class AutoscaleOptions
     public static readonly ServiceOption<AutoscalePolicy?> Policy = new(
         "swarmnet.autoscale", new OptionType<AutoscalePolicy?>("policy", AutoscaleSyntax.Parse)
         {
-            Normalize = text => text is "" or "off" ? ""
-                : AutoscaleSyntax.Parse(text).Expected is { } expected
-                    ? throw new FormatException($"expected {expected}")
-                : text,
+            Normalize = NormalizePolicy,
         })
     {
         Flag = "--autoscale",
@@ -39,7 +36,7 @@ public static class AutoscaleOptions
     public static AutoscalePolicy? Of(ServiceSpec spec) =>
         spec.Mode.Kind == ModeKind.Replicated ? Policy.Of(spec) : null;
 
-    /// <summary>The most tasks that the spec asks for at the same time.</summary>
+    /// <summary>The maximum number of concurrent tasks that the spec allows.</summary>
     public static ulong MostAtOnce(ServiceSpec spec) => (ulong?)Of(spec)?.Max ?? spec.Mode.AtOnce;
 
     /// <summary>
@@ -48,11 +45,21 @@ public static class AutoscaleOptions
     /// </summary>
     public static double BaseOf(AutoscaleMetric metric, ServiceSpec spec)
     {
-        var (own, all) = (spec.Template.Resources?.Reservations, spec.Template.TotalReservations());
+        var (main, total) = (spec.Template.Resources?.Reservations, spec.Template.TotalReservations());
         var limits = spec.Template.TotalLimits();
-        return metric == AutoscaleMetric.Memory
-            ? own?.MemoryBytes > 0 ? all!.MemoryBytes : limits?.MemoryBytes ?? 0
-            : own?.NanoCpus > 0 ? all!.NanoCpus / 1e9 : limits?.NanoCpus > 0 ? limits.NanoCpus / 1e9 : 1;
+        if (metric == AutoscaleMetric.Memory)
+            return main?.MemoryBytes > 0 ? total!.MemoryBytes : limits?.MemoryBytes ?? 0;
+        if (main?.NanoCpus > 0)
+            return total!.NanoCpus / 1e9;
+        return limits?.NanoCpus > 0 ? limits.NanoCpus / 1e9 : 1;
+    }
+
+    private static string NormalizePolicy(string text)
+    {
+        if (text is "" or "off")
+            return "";
+        var expected = AutoscaleSyntax.Parse(text).Expected;
+        return expected is null ? text : throw new FormatException($"expected {expected}");
     }
 
     private static string? ConflictOf(ServiceSpec spec)

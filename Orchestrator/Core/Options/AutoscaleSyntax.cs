@@ -48,9 +48,9 @@ public static class AutoscaleSyntax
         {
             if (!Keys.Contains(field.Key))
                 throw Expected($"one of the keys {string.Join(", ", Keys)} instead of '{field.Key}'");
-            var most = field.Key is "up-rate" or "down-rate" ? MaxRates : 1;
-            if (field.Count() > most)
-                throw Expected($"{field.Key} at most {(most == 1 ? "once" : $"{most} times")}");
+            var limit = field.Key is "up-rate" or "down-rate" ? MaxRates : 1;
+            if (field.Count() > limit)
+                throw Expected($"{field.Key} at most {(limit == 1 ? "once" : $"{limit} times")}");
         }
         return fields;
     }
@@ -66,7 +66,7 @@ public static class AutoscaleSyntax
             .. Enum.GetValues<AutoscaleMetric>()
                 .SelectMany(metric => fields[KeyOf(metric)].Select(value => Target(metric, value))),
         ];
-        // Between 0 and 1, the arrival of requests decides alone. A fixed count needs no decision.
+        // Scaling between 0 and 1 depends only on incoming requests, and a fixed count needs no target.
         if (targets.IsEmpty && max > Math.Max(min, 1))
             throw Expected("a target, such as cpu=70%, memory=300M, rps=50 or query=100");
         if (targets.Count(target => target.IsQuery) > 1)
@@ -90,9 +90,11 @@ public static class AutoscaleSyntax
     private static MetricTarget Target(AutoscaleMetric metric, string text)
     {
         var isPercent = text.EndsWith('%') && metric is (AutoscaleMetric.Cpu or AutoscaleMetric.Memory);
-        var value = isPercent ? Number(text[..^1]) : metric == AutoscaleMetric.Memory ? Bytes(text) : Number(text);
-        var least = metric == AutoscaleMetric.Memory && !isPercent ? Mebibyte : 1e-6;
-        return value >= least ? new(metric, value, isPercent) : throw Expected(metric switch
+        var isSize = metric == AutoscaleMetric.Memory && !isPercent;
+        var digits = isPercent ? text[..^1] : text;
+        var value = isSize ? Bytes(digits) : Number(digits);
+        var minimum = isSize ? Mebibyte : 1e-6;
+        return value >= minimum ? new(metric, value, isPercent) : throw Expected(metric switch
         {
             AutoscaleMetric.Cpu => "cpu to be a percentage or a number of cores above 0, such as 70% or 0.5",
             AutoscaleMetric.Memory => "memory to be a percentage or a size of at least 1M, such as 80% or 300M",
@@ -105,9 +107,7 @@ public static class AutoscaleSyntax
         var (window, rate, select) = ($"{direction}-window", $"{direction}-rate", $"{direction}-select");
         var tolerances = fields[$"{direction}-tolerance"].Concat(fields["tolerance"]).Select(Tolerance).ToArray();
         return new(
-            fields[window].FirstOrDefault() is not { } text ? defaults.Window
-            : DurationSyntax.TryParse(text, out var time) && time.TotalHours is >= 0 and <= 1 ? time
-            : throw Expected($"{window} to be a duration up to 1h, such as 90s"),
+            fields[window].FirstOrDefault() is { } text ? Window(window, text) : defaults.Window,
             fields.Contains(rate) ? [.. fields[rate].Select(value => Rate(rate, value))] : defaults.Rates)
         {
             Select = fields[select].FirstOrDefault() switch
@@ -121,20 +121,34 @@ public static class AutoscaleSyntax
         };
     }
 
-    private static double Tolerance(string text) => text.EndsWith('%') && Number(text[..^1]) is < 100 and var percent
-        ? percent / 100
-        : throw Expected("a tolerance to be a percentage below 100, such as 10%");
+    private static TimeSpan Window(string key, string text) =>
+        DurationSyntax.TryParse(text, out var time) && time.TotalHours is >= 0 and <= 1
+            ? time
+            : throw Expected($"{key} to be a duration up to 1h, such as 90s");
 
-    private static ScalingRate Rate(string key, string text) =>
-        text.Split('/') is [var amount, var period]
-        && Integer(amount.EndsWith('%') ? amount[..^1] : amount) is > 0 and var count
-        && DurationSyntax.TryParse(period, out var time) && time.TotalSeconds is >= 1 and <= 1800
-            ? new(count, amount.EndsWith('%'), time)
-            : throw Expected($"{key} to be replicas or a percentage per 1s to 30m, such as 4/15s or 50%/1m");
+    private static double Tolerance(string text)
+    {
+        var percent = text.EndsWith('%') ? Number(text[..^1]) : double.NaN;
+        return percent < 100 ? percent / 100 : throw Expected("a tolerance to be a percentage below 100, such as 10%");
+    }
 
-    private static int Count(string key, string text, int least) => Integer(text) is var count && count >= least
-        ? count
-        : throw Expected($"{key} to be an integer from {least} to {MaxReplicas}");
+    private static ScalingRate Rate(string key, string text)
+    {
+        if (text.Split('/') is [var amount, var period])
+        {
+            var isPercent = amount.EndsWith('%');
+            var count = Integer(isPercent ? amount[..^1] : amount);
+            if (count > 0 && DurationSyntax.TryParse(period, out var time) && time.TotalSeconds is >= 1 and <= 1800)
+                return new(count, isPercent, time);
+        }
+        throw Expected($"{key} to be replicas or a percentage per 1s to 30m, such as 4/15s or 50%/1m");
+    }
+
+    private static int Count(string key, string text, int minimum)
+    {
+        var count = Integer(text);
+        return count >= minimum ? count : throw Expected($"{key} to be an integer from {minimum} to {MaxReplicas}");
+    }
 
     /// <returns>-1 if the text is invalid</returns>
     private static int Integer(string text) =>
@@ -162,5 +176,5 @@ public static class AutoscaleSyntax
         }
     }
 
-    private static FormatException Expected(string what) => new(what);
+    private static FormatException Expected(string description) => new(description);
 }

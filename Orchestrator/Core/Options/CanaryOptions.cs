@@ -53,13 +53,16 @@ public static class CanaryOptions
 
     public static bool HasAnalysis(ServiceSpec spec) => Analysis.Of(spec) > TimeSpan.Zero;
 
-    private static string? NeedsCanary(ServiceOption option, ServiceSpec spec) =>
-        spec.Mode.IsJob ? $"{NameOf(option)} does not apply to jobs"
-        : ServiceOptions.UpdateCanary.Of(spec) == 0
-            ? $"{NameOf(option)} needs canary tasks: add --update-canary 1, or remove the label"
-        : !GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec)
-            ? $"{NameOf(option)} needs requests through the proxy: add --domain or --http-port, or remove the label"
-        : null;
+    private static string? NeedsCanary(ServiceOption option, ServiceSpec spec)
+    {
+        if (spec.Mode.IsJob)
+            return $"{NameOf(option)} does not apply to jobs";
+        if (ServiceOptions.UpdateCanary.Of(spec) == 0)
+            return $"{NameOf(option)} needs canary tasks: add --update-canary 1, or remove the label";
+        return GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec)
+            ? null
+            : $"{NameOf(option)} needs requests through the proxy: add --domain or --http-port, or remove the label";
+    }
 
     /// <summary>A duration of 0 is enough, so that one flag turns the analysis off.</summary>
     private static string? NeedsAnalysis(ServiceOption option, ServiceSpec spec) =>

@@ -184,20 +184,25 @@ public static class GatewayOptions
         && spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) != true;
 
     /// <returns>the range in CIDR notation, or null if the text is neither an address nor a range</returns>
-    public static string? ParseCidr(string text) =>
+    public static string? ParseCidr(string text)
+    {
         // IPAddress also accepts short forms, such as 10.1 for 10.0.0.1.
-        !text.Contains(':') && text.Count('.') != 3 ? null
-        : IPNetwork.TryParse(text, out var range) ? range.ToString()
-        : IPAddress.TryParse(text, out var address) && !text.Contains('[')
+        if (!text.Contains(':') && text.Count('.') != 3)
+            return null;
+        if (IPNetwork.TryParse(text, out var range))
+            return range.ToString();
+        return IPAddress.TryParse(text, out var address) && !text.Contains('[')
             ? new IPNetwork(address, address.GetAddressBytes().Length * 8).ToString()
             : null;
+    }
 
     private static string RouteKey(string item) => ParseDomain(item.Split('=')[0]) is { } route ? NameOf(route) : item;
 
     internal static HttpRoute? ParseDomain(string text)
     {
-        var (port, equals) = (0, text.LastIndexOf('='));
-        if (equals >= 0 && (port = ParsePort(text[(equals + 1)..])) == 0)
+        var equals = text.LastIndexOf('=');
+        var port = equals < 0 ? 0 : ParsePort(text[(equals + 1)..]);
+        if (equals >= 0 && port == 0)
             return null;
         var parts = (equals < 0 ? text : text[..equals]).TrimEnd('/').Split('/');
         return DomainName.Parse(parts[0]) is { } host && parts[1..].All(IsSegment)
@@ -223,7 +228,7 @@ public static class GatewayOptions
             ? new GatewayHeader { Name = name, Value = value }
             : null;
 
-    /// <summary>An empty label, as from an unset variable in a Compose file, must not mean an open site.</summary>
+    /// <summary>An empty label, as from an unset variable in a Compose file, must not disable authentication.</summary>
     private static ParsedValue<string> ParseSecretName(string text) =>
         text.Trim() is { Length: > 0 } name ? new(name) : new("", "the name of a secret");
 

@@ -49,8 +49,8 @@ public static class GatewayRules
     {
         if (spec.Mode.IsJob)
             return $"{option.Flag} cannot be used with a job, whose tasks end: use mode replicated or global";
-        if (spec.Template.Networks.FirstOrDefault(one => NodeNetworks.Has(one.Network)) is { } own)
-            return $"{option.Flag} cannot be used on the node-local network {own.Network}, where the proxy cannot "
+        if (spec.Template.Networks.FirstOrDefault(attachment => NodeNetworks.Has(attachment.Network)) is { } local)
+            return $"{option.Flag} cannot be used on the node-local network {local.Network}, where the proxy cannot "
                 + "reach the tasks: use an overlay network" + (option == HttpOptions.Ports ? "" : ", or no network");
         return Dependencies.Of(spec).Where(dependency => dependency.Network)
             .Select(source => $"{option.Flag} cannot be used with --network-from, because the tasks have no address "
@@ -58,20 +58,22 @@ public static class GatewayRules
             .FirstOrDefault();
     }
 
-    private static string? MeshProblem(ServiceSpec spec, bool hasDomain) =>
-        spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin
-            ? "--http-port cannot be used with endpoint mode dnsrr, whose callers bypass the mesh: use "
-                + "--endpoint-mode vip" + (hasDomain ? ", or --domain-port instead" : "")
-        : spec.Template.Networks.IsEmpty && !hasDomain
-            ? "--http-port requires a network on which other services can call this one: add --network"
-        : null;
+    private static string? MeshProblem(ServiceSpec spec, bool hasDomain)
+    {
+        if (spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
+            return "--http-port cannot be used with endpoint mode dnsrr, whose callers bypass the mesh: use "
+                + "--endpoint-mode vip" + (hasDomain ? ", or --domain-port instead" : "");
+        if (spec.Template.Networks.IsEmpty && !hasDomain)
+            return "--http-port requires a network on which other services can call this one: add --network";
+        return null;
+    }
 
     private static string? RouteProblem(ServiceSpec spec)
     {
         var domains = GatewayOptions.Domains.Of(spec);
         if (GatewayOptions.RoutesOf(spec).CountBy(GatewayOptions.NameOf).FirstOrDefault(name => name.Value > 1).Key
-            is { } twice)
-            return $"route {twice} is listed twice in --domain and --domain-redirect: remove one of the two";
+            is { } duplicate)
+            return $"route {duplicate} is listed twice in --domain and --domain-redirect: remove one of the two";
         if (domains is [var first, ..] && DomainName.IsWildcard(first.Host)
             && GatewayOptions.Redirects.Of(spec).FirstOrDefault(route => route.RedirectTo.Length == 0) is { } redirect)
             return $"--domain-redirect {redirect.Host} would lead to the first domain, {first.Host}, which is a "

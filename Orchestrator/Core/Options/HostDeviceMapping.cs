@@ -24,21 +24,22 @@ public sealed record HostDeviceMapping(string Source, string Target, string Perm
             [var source, ['/', ..] target, var permissions] => new(source, target, permissions),
             _ => null,
         };
-        return device is { Permissions.Length: > 0 } && DevicePath.Is(device.Source)
-            && device.Permissions.Intersect(AllPermissions).Count() == device.Permissions.Length
-            && !text.Any(c => c == ',' || char.IsControl(c))
-                ? device
-                : null;
+        if (device is not { Permissions.Length: > 0 } || !DevicePath.Is(device.Source))
+            return null;
+        var hasValidPermissions = device.Permissions.Intersect(AllPermissions).Count() == device.Permissions.Length;
+        return hasValidPermissions && !text.Any(c => c == ',' || char.IsControl(c)) ? device : null;
     }
 
     private static ParsedValue<ImmutableArray<HostDeviceMapping>> ParseList(string text)
     {
         var items = text.Split(',', StringSplitOptions.TrimEntries);
         ImmutableArray<HostDeviceMapping> devices = [.. items.Select(Parse).OfType<HostDeviceMapping>()];
-        var expected = devices.Length != items.Length ? $"a comma-separated list of {Syntax}"
-            : devices.Length > MaxCount ? $"at most {MaxCount} devices"
-            : devices.DistinctBy(device => device.Target).Count() != devices.Length ? "each container path only once"
-            : null;
-        return new(devices, expected);
+        if (devices.Length != items.Length)
+            return new(devices, $"a comma-separated list of {Syntax}");
+        if (devices.Length > MaxCount)
+            return new(devices, $"at most {MaxCount} devices");
+        if (devices.DistinctBy(device => device.Target).Count() != devices.Length)
+            return new(devices, "each container path only once");
+        return new(devices);
     }
 }

@@ -69,8 +69,10 @@ public static class HttpOptions
         [Ports, Timeout, Retries, RateLimit, MaxRequests, EjectAfter, EjectFor, AccessLog];
 
     private static ParsedValue<RequestRate> ParseRate(string text) =>
-        text.Split('/') is [var count, ("s" or "m" or "h") and var unit]
+        text.Split('/') is [var count, var unit] && SecondsOf(unit) is { } seconds
         && int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out var requests) && requests > 0
-            ? new(new RequestRate(requests, TimeSpan.FromSeconds(unit == "s" ? 1 : unit == "m" ? 60 : 3600)))
+            ? new(new RequestRate(requests, TimeSpan.FromSeconds(seconds)))
             : new(default, "a rate such as 100/s, 600/m or 1000/h");
+
+    private static int? SecondsOf(string unit) => unit switch { "s" => 1, "m" => 60, "h" => 3600, _ => null };
 }

@@ -32,17 +32,19 @@ public static class IdentityOptions
 
     public static ImmutableArray<ServiceOption> All { get; } = [Ordered, Subdomain];
 
-    /// <summary>What follows the host name in a task's full name; empty without a subdomain.</summary>
+    /// <summary>The domain part of a task's fully qualified name; empty without a subdomain.</summary>
     public static string DomainOf(Assignment task) => Subdomain.Read(task.ServiceLabels) is { Length: > 0 } name
         ? ClusterDomain.FullName(name, task.Namespace)
         : "";
 
-    private static string? SubdomainProblem(ServiceSpec spec) =>
-        !IsLabel(Subdomain.Of(spec))
-            ? "label swarmnet.subdomain: expected at most 63 letters, digits, - and _, such as db"
-        : ServiceOptions.NetworkFrom.Of(spec) is [var owner]
+    private static string? SubdomainProblem(ServiceSpec spec)
+    {
+        if (!IsLabel(Subdomain.Of(spec)))
+            return "label swarmnet.subdomain: expected at most 63 letters, digits, - and _, such as db";
+        return ServiceOptions.NetworkFrom.Of(spec) is [var owner]
             ? $"label swarmnet.subdomain: this service shares the host name of {owner.Service}: set it on that service"
-        : null;
+            : null;
+    }
 
     private static bool IsLabel(string text) => text.Length is > 0 and <= 63
         && char.IsAsciiLetterOrDigit(text[0]) && char.IsAsciiLetterOrDigit(text[^1])

@@ -51,17 +51,23 @@ public static class ProbeSyntax
     /// <summary>Accepts <c>8080/x</c>, <c>:8080/x</c>, <c>/x</c>, <c>localhost:8080/x</c> or a full URL.</summary>
     private static string? AddressOf(string text)
     {
-        var end = text.IndexOfAny(['/', '?']);
-        var beginsWithPort = PortOf(end < 0 ? text : text[..end]) is not null;
-        var whole = text.Contains("://", StringComparison.Ordinal) ? text
-            : beginsWithPort ? $"http://localhost:{text}"
-            : text.Length > 0 && text[0] is ':' or '/' ? $"http://localhost{text}"
-            : $"http://{text}";
-        return Uri.TryCreate(whole, UriKind.Absolute, out var address)
-            && (address.Scheme == Uri.UriSchemeHttp || address.Scheme == Uri.UriSchemeHttps)
-            && (address.IsLoopback || address.Host == "0.0.0.0") && address.Port > 0 && address.UserInfo.Length == 0
+        if (!Uri.TryCreate(FullUrlOf(text), UriKind.Absolute, out var address)
+            || (address.Scheme != Uri.UriSchemeHttp && address.Scheme != Uri.UriSchemeHttps))
+            return null;
+        var isLocal = address.IsLoopback || address.Host == "0.0.0.0";
+        return isLocal && address.Port > 0 && address.UserInfo.Length == 0
             ? $"{address.Scheme}://localhost:{address.Port}{address.PathAndQuery}"
             : null;
+    }
+
+    private static string FullUrlOf(string text)
+    {
+        if (text.Contains("://", StringComparison.Ordinal))
+            return text;
+        var end = text.IndexOfAny(['/', '?']);
+        if (PortOf(end < 0 ? text : text[..end]) is not null)
+            return $"http://localhost:{text}";
+        return text is [':' or '/', ..] ? $"http://localhost{text}" : $"http://{text}";
     }
 
     private static ParsedValue<ImmutableArray<string>> ParseHeaders(string text) =>

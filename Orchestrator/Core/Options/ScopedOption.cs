@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Options;
 
-/// <summary>An item of <see cref="RouteOptions.Scoped"/>.</summary>
+/// <summary>A gateway option that applies to one host or path: an item of <see cref="RouteOptions.Scoped"/>.</summary>
 /// <param name="Host">empty for all hosts of the service</param>
 /// <param name="Path">a prefix; empty for all paths</param>
 /// <param name="Text">the option's label value; null removes the inherited one</param>
@@ -43,8 +43,8 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
             foreach (var item in items)
                 if (item.Option.Validate(item.Text) is { } error)
                     return new([], $"a valid value for {item.Route} ({error})");
-            var twice = items.CountBy(item => item.Key).FirstOrDefault(key => key.Value > 1).Key;
-            return twice is null ? new(items) : new([], $"only one line for '{twice}'");
+            var duplicate = items.CountBy(item => item.Key).FirstOrDefault(key => key.Value > 1).Key;
+            return duplicate is null ? new(items) : new([], $"only one line for '{duplicate}'");
         }
     }
 
@@ -53,19 +53,19 @@ public sealed record ScopedOption(string Host, string Path, ServiceOption Option
     /// <summary>Does not validate the value, which the removal of an item omits.</summary>
     private static ScopedOption? Split(string line)
     {
-        if (line.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var place, var setting])
+        if (line.Split(' ', 2, StringSplitOptions.TrimEntries) is not [var scope, var setting])
             return null;
-        var hasHost = !place.StartsWith('/');
+        var hasHost = !scope.StartsWith('/');
         var parts = setting.Split('=', 2, StringSplitOptions.TrimEntries);
         var isNegated = parts.Length == 1 && setting.StartsWith(Negation, StringComparison.Ordinal);
         var name = isNegated ? setting[Negation.Length..] : parts[0];
-        if (GatewayOptions.ParseDomain(hasHost ? place : DomainName.Any + place) is not { Port: 0 } route
-            || Array.Find(RouteOptions.PerRoute, one => NameOf(one) == name) is not { } option)
+        if (GatewayOptions.ParseDomain(hasHost ? scope : DomainName.Any + scope) is not { Port: 0 } route
+            || Array.Find(RouteOptions.PerRoute, known => NameOf(known) == name) is not { } option)
             return null;
-        var text = (option.Type.FlagKind, isNegated) switch
+        var text = option.Type.FlagKind switch
         {
             _ when parts.Length == 2 => parts[1],
-            (FlagKind.Switch, _) => isNegated ? "false" : "true",
+            FlagKind.Switch => isNegated ? "false" : "true",
             _ => isNegated ? null : "",
         };
         return new ScopedOption(hasHost ? route.Host : "", route.Path, option, text);

@@ -6,11 +6,14 @@ namespace Orchestrator.Core.Options;
 public static class SecurityFeatures
 {
     /// <summary>The first feature of the spec that an older agent would ignore.</summary>
-    public static string? FirstOf(ServiceSpec spec, HostRestrictions restrictions) =>
-        spec.Template.Container.Profiles is not null || ServiceOptions.AppArmorProfile.Of(spec).Length > 0
-            ? "seccomp, AppArmor and SELinux settings"
-        : NodeAllowances.RequiredBy(spec.Labels) != AgentAbilities.None ? "privileged tasks, devices and host PID"
-        : ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? "service accounts"
-        : restrictions != HostRestrictions.None ? "services of users without host permissions"
-        : null;
+    public static string? FirstOf(ServiceSpec spec, HostRestrictions restrictions)
+    {
+        if (spec.Template.Container.Profiles is not null || ServiceOptions.AppArmorProfile.Of(spec).Length > 0)
+            return "seccomp, AppArmor and SELinux settings";
+        if (NodeAllowances.RequiredBy(spec.Labels) != AgentAbilities.None)
+            return "privileged tasks, devices and host PID";
+        if (ServiceOptions.ServiceAccount.Of(spec).Length > 0)
+            return "service accounts";
+        return restrictions != HostRestrictions.None ? "services of users without host permissions" : null;
+    }
 }

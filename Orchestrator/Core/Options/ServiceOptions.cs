@@ -333,12 +333,13 @@ public static class ServiceOptions
     /// refused in new specs, but are part of the templates of stored services.
     /// </summary>
     public static ServiceOption? Find(string label) =>
-        ByLabel.TryGetValue(label, out var option) ? option
-        : Readiness.Owns(label) ? Readiness.Targets[0]
-        : Liveness.Owns(label) ? Liveness.Targets[0]
-        : Startup.Owns(label) ? Startup.Targets[0]
-        : Primary.Owns(label) ? Primary.Targets[0]
-        : null;
+        ByLabel.TryGetValue(label, out var option)
+            ? option
+            : TargetOf(Readiness, label) ?? TargetOf(Liveness, label) ?? TargetOf(Startup, label)
+                ?? TargetOf(Primary, label);
+
+    private static ServiceOption<string?>? TargetOf(ProbeOptions probe, string label) =>
+        probe.Owns(label) ? probe.Targets[0] : null;
 
     private static OptionType<string> Name(Func<string, bool> isValid, string expected) =>
         new("name", text => isValid(text) ? new(text) : new("", expected)) { Empty = "" };

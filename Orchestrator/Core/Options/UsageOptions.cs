@@ -30,10 +30,11 @@ public static class UsageOptions
         var (weights, seen) = (Equal, new HashSet<string>(StringComparer.Ordinal));
         foreach (var item in text.Split(','))
         {
-            if (item.Split('=', StringSplitOptions.TrimEntries)
-                is not [("cpu" or "memory" or "network") and var resource, var number] || !seen.Add(resource))
+            if (item.Split('=', StringSplitOptions.TrimEntries) is not [var resource, var number]
+                || resource is not ("cpu" or "memory" or "network") || !seen.Add(resource))
                 return new(Equal, "each of cpu, memory and network at most once, such as cpu=2,memory=1,network=0");
-            if (Number(number) is not ((0 or (>= MinWeight and <= MaxWeight)) and var weight))
+            var weight = Number(number);
+            if (weight is not (0 or (>= MinWeight and <= MaxWeight)))
                 return new(Equal, $"0 or a number {Range} for {resource}");
             weights = resource switch
             {
@@ -45,10 +46,13 @@ public static class UsageOptions
         return weights is { Cpu: 0, Memory: 0, Network: 0 } ? new(Equal, "at least one weight above 0") : new(weights);
     }
 
-    public static ParsedValue<double> ParseNodeWeight(string text) =>
-        Number(text) is (>= MinWeight and <= MaxWeight) and var weight
+    public static ParsedValue<double> ParseNodeWeight(string text)
+    {
+        var weight = Number(text);
+        return weight is >= MinWeight and <= MaxWeight
             ? new(weight)
             : new(1, $"a number {Range}, such as 0.5 for half the usual load");
+    }
 
     /// <returns>-1 if the text is not a number</returns>
     private static double Number(string text) =>

@@ -28,11 +28,11 @@ internal sealed class PluginDirectory(string root)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return []; // Inspect names the cause for any plugin that is asked for
+            return []; // Inspect reports the cause when a plugin is requested by name
         }
     }
 
-    /// <returns>in the phase installed, missing or invalid</returns>
+    /// <returns>a report whose phase is installed, missing or invalid</returns>
     public PluginReport Inspect(string name)
     {
         var path = Path.Combine(FolderOf(name), ManifestFile);
@@ -75,7 +75,7 @@ internal sealed class PluginDirectory(string root)
         }
     }
 
-    /// <summary>The kernel reports the last two faults as a missing file or a syntax error.</summary>
+    /// <summary>Unchecked, a byte order mark or CRLF would be reported as a syntax error or a missing file.</summary>
     private static void RequireProgram(string path)
     {
         var start = ReadStart(path, 256).AsSpan();
@@ -83,7 +83,8 @@ internal sealed class PluginDirectory(string root)
             throw new IOException($"{path} is not executable: run chmod +x on it");
         if (start is [0xEF, 0xBB, 0xBF, ..] or [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..])
             throw new IOException($"{path} starts with a byte order mark: save it as UTF-8 without one");
-        if (start.StartsWith("#!"u8) && start.IndexOf((byte)'\n') is > 0 and var end && start[end - 1] == '\r')
+        var lineEnd = start.IndexOf((byte)'\n');
+        if (start.StartsWith("#!"u8) && lineEnd > 0 && start[lineEnd - 1] == '\r')
             throw new IOException($"{path} has Windows line endings (CRLF): save it with LF");
     }
 

@@ -33,7 +33,7 @@ internal static class PluginManifestReader
                 });
             return ManifestOf(document.RootElement);
         }
-        catch (Exception e) when (e is JsonException or InvalidOperationException) // the latter: half a surrogate pair
+        catch (Exception e) when (e is JsonException or InvalidOperationException) // the latter: an unpaired surrogate
         {
             throw new FormatException($"not valid JSON: {e.Message}");
         }
@@ -62,18 +62,19 @@ internal static class PluginManifestReader
                 : throw new FormatException("version: a version such as \"1.0.0\" is required"),
             Author = Text(root, "", "author"),
             Description = Text(root, "", "description"),
-            Points = Strings(root, "extensionPoints").Aggregate(ExtensionPoints.None, (all, one) => all | PointOf(one)),
+            Points = Strings(root, "extensionPoints")
+                .Aggregate(ExtensionPoints.None, (points, text) => points | PointOf(text)),
             Command = CommandOf(root),
             Settings = SettingsOf(root),
         };
     }
 
-    private static ExtensionPoints PointOf(string word)
+    private static ExtensionPoints PointOf(string text)
     {
         foreach (var point in PluginWords.AllPoints)
-            if (PluginWords.Of(point)[0] == word)
+            if (PluginWords.Of(point)[0] == text)
                 return point;
-        throw new FormatException($"extensionPoints: unknown value \"{word}\": use "
+        throw new FormatException($"extensionPoints: unknown value \"{text}\": use "
             + string.Join(", ", PluginWords.Of(~ExtensionPoints.None)));
     }
 
@@ -94,39 +95,39 @@ internal static class PluginManifestReader
             throw new FormatException($"settings: expected a list of up to {MaxSettings} objects");
         ImmutableArray<PluginSetting> settings =
             [.. list.EnumerateArray().Select((setting, index) => SettingOf(setting, $"settings[{index}]."))];
-        return settings.GroupBy(setting => setting.Name).FirstOrDefault(same => same.Count() > 1) is { } repeated
+        return settings.GroupBy(setting => setting.Name).FirstOrDefault(group => group.Count() > 1) is { } repeated
             ? throw new FormatException($"settings: \"{repeated.Key}\" is declared twice")
             : settings;
     }
 
-    private static PluginSetting SettingOf(JsonElement element, string at)
+    private static PluginSetting SettingOf(JsonElement element, string path)
     {
         if (element.ValueKind != JsonValueKind.Object)
-            throw new FormatException($"{at[..^1]}: expected an object");
-        RequireKnown(element, at, SettingFields);
+            throw new FormatException($"{path[..^1]}: expected an object");
+        RequireKnown(element, path, SettingFields);
         var setting = new PluginSetting
         {
-            Name = Text(element, at, "name"),
-            Description = Text(element, at, "description"),
-            Default = element.TryGetProperty("default", out _) ? Text(element, at, "default") : null,
-            Required = IsOn(element, at, "required"),
-            Secret = IsOn(element, at, "secret"),
+            Name = Text(element, path, "name"),
+            Description = Text(element, path, "description"),
+            Default = element.TryGetProperty("default", out _) ? Text(element, path, "default") : null,
+            Required = ReadBool(element, path, "required"),
+            Secret = ReadBool(element, path, "secret"),
         };
         if (setting.Name.Length is 0 or > 64 || !char.IsAsciiLetter(setting.Name[0])
             || !setting.Name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
             throw new FormatException(
-                $"{at}name: use up to 64 letters, digits, '-', '_' and '.', starting with a letter");
+                $"{path}name: use up to 64 letters, digits, '-', '_' and '.', starting with a letter");
         return setting is { Default: not null } and ({ Required: true } or { Secret: true })
-            ? throw new FormatException($"{at}default: a required or secret setting cannot have a default")
+            ? throw new FormatException($"{path}default: a required or secret setting cannot have a default")
             : setting;
     }
 
-    private static void RequireKnown(JsonElement element, string at, string[] known)
+    private static void RequireKnown(JsonElement element, string path, string[] known)
     {
         foreach (var property in element.EnumerateObject())
             if (!known.Contains(property.Name))
                 throw new FormatException(
-                    $"unknown field \"{at}{JsonEncodedText.Encode(property.Name)}\": use {string.Join(", ", known)}");
+                    $"unknown field \"{path}{JsonEncodedText.Encode(property.Name)}\": use {string.Join(", ", known)}");
     }
 
     private static ImmutableArray<string> Strings(JsonElement element, string field) =>
@@ -135,16 +136,24 @@ internal static class PluginManifestReader
             ? [.. list.EnumerateArray().Select(item => Text(item, field))]
             : throw new FormatException($"{field}: expected a list of one or more strings");
 
-    private static string Text(JsonElement element, string at, string field) =>
-        element.TryGetProperty(field, out var value) ? Text(value, at + field) : "";
+    private static string Text(JsonElement element, string path, string field) =>
+        element.TryGetProperty(field, out var value) ? Text(value, path + field) : "";
 
-    private static string Text(JsonElement value, string field) =>
-        value.ValueKind != JsonValueKind.String ? throw new FormatException($"{field}: expected a string in quotes")
-        : value.GetString() is { Length: <= MaxTextLength } text && !text.Any(char.IsControl) ? text
-        : throw new FormatException($"{field}: expected one line of up to {MaxTextLength} characters");
+    private static string Text(JsonElement value, string field)
+    {
+        if (value.ValueKind != JsonValueKind.String)
+            throw new FormatException($"{field}: expected a string in quotes");
+        return value.GetString() is { Length: <= MaxTextLength } text && !text.Any(char.IsControl)
+            ? text
+            : throw new FormatException($"{field}: expected one line of up to {MaxTextLength} characters");
+    }
 
-    private static bool IsOn(JsonElement element, string at, string field) =>
-        element.TryGetProperty(field, out var value) && (value.ValueKind is JsonValueKind.True or JsonValueKind.False
+    private static bool ReadBool(JsonElement element, string path, string field)
+    {
+        if (!element.TryGetProperty(field, out var value))
+            return false;
+        return value.ValueKind is JsonValueKind.True or JsonValueKind.False
             ? value.GetBoolean()
-            : throw new FormatException($"{at}{field}: expected true or false"));
+            : throw new FormatException($"{path}{field}: expected true or false");
+    }
 }

@@ -8,7 +8,10 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>Keeps one plugin running with one version of its settings, until it is stopped.</summary>
+/// <summary>
+/// Supervises one plugin with one version of its settings. Starts the process and probes it. Restarts it with backoff
+/// after a failure, and immediately after its files were replaced.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed partial class PluginRunner : IAsyncDisposable
 {
@@ -51,7 +54,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
     /// <exception cref="PluginUnavailableException">the plugin is not running</exception>
     public async Task<PluginResponse?> CallAsync(PluginCall call, CancellationToken timeout, CancellationToken ct)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
         while (true)
         {
             var status = _status;
@@ -63,7 +66,7 @@ internal sealed partial class PluginRunner : IAsyncDisposable
                 throw new PluginUnavailableException(
                     Record.Name, status.Report.Error,
                     $"it is not running; an administrator can see why with \"swarmnet plugin inspect {Record.Name}\"");
-            await status.Replaced.Task.WaitAsync(either.Token);
+            await status.Replaced.Task.WaitAsync(linked.Token);
         }
     }
 
@@ -177,8 +180,8 @@ internal sealed partial class PluginRunner : IAsyncDisposable
         PluginManifest manifest, string stamp, PluginConnection connection, CancellationToken ct)
     {
         var body = StartRequestOf(manifest);
-        if (await CheckAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct) is { } refusal)
-            return $"it did not start: {refusal}";
+        if (await CheckAsync(token => connection.StartAsync(body, token), _options.StartTimeout, ct) is { } startError)
+            return $"it did not start: {startError}";
         var (session, started, failedProbes) = (new PluginSession(connection), _time.GetTimestamp(), 0);
         var lastFailure = _status.Report.Error is { Length: > 0 } error ? $"restarted because {error}" : "";
         Publish(PluginPhase.Running, lastFailure, session: session);
@@ -194,31 +197,29 @@ internal sealed partial class PluginRunner : IAsyncDisposable
                 return $"it let {PluginSession.MaxFailures} consecutive calls time out";
             if (_time.GetElapsedTime(started) >= _options.StableAfter)
                 (_failures, lastFailure) = (0, "");
-            // Files that are half copied or removed leave the running process alone.
+            // Incomplete or removed files do not restart the running process.
             var replacement = _directory.StampOf(manifest) == stamp ? null : Inspect();
             if (replacement is { Phase: PluginPhase.Installed })
             {
                 Publish(PluginPhase.Starting, "");
                 return null;
             }
-            Publish(
-                PluginPhase.Running,
-                problem is not null ? $"the last health probe failed: {problem}"
-                : replacement is not null ? CannotRestart(replacement.Error)
-                : lastFailure,
-                session: session);
+            var warning = replacement is null ? lastFailure : CannotRestart(replacement.Error);
+            if (problem is not null)
+                warning = $"the last health probe failed: {problem}";
+            Publish(PluginPhase.Running, warning, session: session);
         }
     }
 
-    /// <returns>null after a successful response; else the problem</returns>
+    /// <returns>the error, or null after a successful response</returns>
     private async Task<string?> CheckAsync(
         Func<CancellationToken, Task<PluginResponse>> send, TimeSpan limit, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(limit, _time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            return await send(either.Token) is { IsSuccess: false } response ? response.Error : null;
+            return await send(linked.Token) is { IsSuccess: false } response ? response.Error : null;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

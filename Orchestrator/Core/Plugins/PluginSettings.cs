@@ -16,15 +16,21 @@ internal static class PluginSettings
         .SetItems(values);
 
     /// <returns>null if the manifest declares every name</returns>
-    public static string? Undeclared(PluginManifest manifest, IEnumerable<string> names) =>
-        names.FirstOrDefault(name => manifest.Settings.All(setting => setting.Name != name)) is not { } unknown ? null
-        : manifest.Settings.IsEmpty ? $"unknown setting \"{unknown}\": the plugin has no settings"
-        : $"unknown setting \"{unknown}\": use {string.Join(", ", manifest.Settings.Select(setting => setting.Name))}";
+    public static string? Undeclared(PluginManifest manifest, IEnumerable<string> names)
+    {
+        if (names.FirstOrDefault(name => manifest.Settings.All(setting => setting.Name != name)) is not { } unknown)
+            return null;
+        var hint = manifest.Settings.IsEmpty
+            ? "the plugin has no settings"
+            : $"use {string.Join(", ", manifest.Settings.Select(setting => setting.Name))}";
+        return $"unknown setting \"{unknown}\": {hint}";
+    }
 
-    /// <returns>why a plugin with this manifest cannot run as the record says; null if it can</returns>
+    /// <returns>why a plugin with this manifest cannot run as the record specifies; null if it can</returns>
     public static string? Conflict(PluginManifest manifest, PluginRecord record)
     {
-        if ((record.Points & ~manifest.Points) is var lacking and not ExtensionPoints.None)
+        var lacking = record.Points & ~manifest.Points;
+        if (lacking != ExtensionPoints.None)
             return $"version {manifest.Version} lacks the extension point {string.Join(", ", PluginWords.Of(lacking))}";
         return manifest.Settings.FirstOrDefault(
             setting => setting.Required && record.Settings.GetValueOrDefault(setting.Name, "").Length == 0) is { } unset
@@ -32,7 +38,6 @@ internal static class PluginSettings
             : null;
     }
 
-    /// <summary>A value stays secret if either the record or the manifest says so.</summary>
     public static bool IsSecret(PluginManifest? manifest, PluginRecord record, string name) =>
         record.SecretSettings.Contains(name)
         || (manifest is not null && manifest.Settings.Any(setting => setting.Secret && setting.Name == name));

@@ -4,13 +4,13 @@ using System.Threading.Channels;
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>
-/// Merges time-ordered streams into one. A source that stalls for too long no longer blocks the others: its later
-/// items are delivered in arrival order. When following, all new items are delivered in arrival order too.
+/// Merges time-ordered streams into one, with a heap of each source's next item. A source that stalls for too long
+/// leaves the heap: a pump task forwards its later items in arrival order. When following, new items are pumped too.
 /// </summary>
-/// <param name="patience">the maximum total wait for one source</param>
+/// <param name="maxWait">the maximum total wait for one source</param>
 /// <param name="newFrom">items from this time on are new; null when not following, so all items are sorted</param>
 internal sealed class TimeMerge<T>(
-    Func<T, DateTimeOffset> timeOf, TimeSpan patience, DateTimeOffset? newFrom, TimeProvider clock)
+    Func<T, DateTimeOffset> timeOf, TimeSpan maxWait, DateTimeOffset? newFrom, TimeProvider clock)
 {
     /// <summary>The number of new items buffered while older ones are read.</summary>
     private const int BufferSize = 16;
@@ -66,7 +66,8 @@ internal sealed class TimeMerge<T>(
             if (!await next || !source.Reader.TryRead(out item))
                 return; // the source completed
         }
-        if (timeOf(item) is var time && time < newFrom.GetValueOrDefault(DateTimeOffset.MaxValue))
+        var time = timeOf(item);
+        if (time < newFrom.GetValueOrDefault(DateTimeOffset.MaxValue))
             _heads.Enqueue(new Head(source, item), (time, source.Number));
         else
             _pumps.Add(PumpAsync(source, ForwardAsync(item, ct), ct));
@@ -76,11 +77,11 @@ internal sealed class TimeMerge<T>(
     {
         if (next.IsCompleted)
             return true;
-        var (begin, left) = (clock.GetTimestamp(), patience - source.Waited);
-        if (left <= TimeSpan.Zero)
+        var (begin, remaining) = (clock.GetTimestamp(), maxWait - source.Waited);
+        if (remaining <= TimeSpan.Zero)
             return false;
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var first = await Task.WhenAny(next, Task.Delay(left, clock, timer.Token));
+        var first = await Task.WhenAny(next, Task.Delay(remaining, clock, timer.Token));
         await timer.CancelAsync();
         source.Waited += clock.GetElapsedTime(begin);
         return first == next;

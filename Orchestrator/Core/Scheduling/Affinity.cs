@@ -53,15 +53,15 @@ public sealed class Affinity
         IsNegative = expression.Operator is ExpressionOperator.NoneOf or ExpressionOperator.Absent;
         NamesSelf = Key is AffinityKey.Service or AffinityKey.Stack
             && expression.Values.Any(value => value.Text == Self);
-        var affirmed = WithoutNegation(expression);
-        PlainValue = affirmed is { Operator: ExpressionOperator.AnyOf, Values: [var only] }
-            && ValuePattern.IsPlain(only.Text) ? only.Text : null;
-        _condition = new Condition(affirmed, value => ValuePattern.Parse(
+        var positive = WithoutNegation(expression);
+        if (positive is { Operator: ExpressionOperator.AnyOf, Values: [var only] } && ValuePattern.IsPlain(only.Text))
+            PlainValue = only.Text;
+        _condition = new Condition(positive, value => ValuePattern.Parse(
             expression, Key == AffinityKey.Image ? value with { Text = ImageName.Listed(value.Text) } : value,
             ignoresCase: false));
     }
 
-    /// <summary>As the user wrote it.</summary>
+    /// <summary>The expression as the user wrote it.</summary>
     public string Text { get; }
 
     /// <summary>A soft affinity is ignored when no node satisfies it.</summary>

@@ -40,14 +40,16 @@ internal sealed class Condition
     {
         if (!IsComparison(_operator))
             return _patterns.Any(pattern => pattern.Matches(value));
-        return VersionNumber.TryParse(value, out var actual) && actual.CompareTo(_bound) is var order
-            && _operator switch
-            {
-                ExpressionOperator.Above => order > 0,
-                ExpressionOperator.AtLeast => order >= 0,
-                ExpressionOperator.Below => order < 0,
-                _ => order <= 0,
-            };
+        if (!VersionNumber.TryParse(value, out var actual))
+            return false;
+        var order = actual.CompareTo(_bound);
+        return _operator switch
+        {
+            ExpressionOperator.Above => order > 0,
+            ExpressionOperator.AtLeast => order >= 0,
+            ExpressionOperator.Below => order < 0,
+            _ => order <= 0,
+        };
     }
 
     private static bool IsComparison(ExpressionOperator operation) => operation is ExpressionOperator.Above

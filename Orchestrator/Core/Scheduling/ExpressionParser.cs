@@ -12,21 +12,21 @@ internal sealed class ExpressionParser(string text)
     private const string Operators = "==, !=, ==~, !=~, >, >=, <, <=, in (…), notin (…), exists, !exists";
 
     /// <summary>Each operator precedes its own prefixes, so the longest match wins.</summary>
-    private static readonly (string Sign, ExpressionOperator Operator)[] Signs =
+    private static readonly (string Sign, ExpressionOperator Operator)[] Symbols =
     [
         ("==", ExpressionOperator.AnyOf), ("!=", ExpressionOperator.NoneOf), (">=", ExpressionOperator.AtLeast),
         ("<=", ExpressionOperator.AtMost), (">", ExpressionOperator.Above), ("<", ExpressionOperator.Below),
     ];
 
-    private static readonly (string Word, ExpressionOperator Operator)[] Words =
+    private static readonly (string Word, ExpressionOperator Operator)[] Keywords =
     [
         ("in", ExpressionOperator.AnyOf), ("notin", ExpressionOperator.NoneOf), ("exists", ExpressionOperator.Exists),
         ("!exists", ExpressionOperator.Absent),
     ];
 
-    private int _at;
+    private int _index;
 
-    private bool IsAtEnd => _at == text.Length;
+    private bool IsAtEnd => _index == text.Length;
 
     public static bool IsKey(string text) => text.Length > 0 && !text.Any(EndsKey);
 
@@ -36,14 +36,16 @@ internal sealed class ExpressionParser(string text)
         if (text.Length > MaxLength)
             throw new ExpressionException(text[..32] + "…", MaxLength + 1, $"longer than {MaxLength} characters");
         SkipSpace();
-        var keyPosition = _at + 1;
+        var keyPosition = _index + 1;
         var key = ReadKey();
         SkipSpace();
         var (operation, isWord) = ReadOperator();
         var isSoft = !isWord && operation is ExpressionOperator.AnyOf or ExpressionOperator.NoneOf && TrySkipTilde();
         SkipSpace();
         var hasValues = operation is not (ExpressionOperator.Exists or ExpressionOperator.Absent);
-        ImmutableArray<ExpressionValue> values = !hasValues ? [] : isWord ? ReadList() : [ReadValue(isSoft)];
+        ImmutableArray<ExpressionValue> values = [];
+        if (hasValues)
+            values = isWord ? ReadList() : [ReadValue(isSoft)];
         SkipSpace();
         return IsAtEnd
             ? new Expression(text, key, keyPosition, operation, values, isSoft)
@@ -52,26 +54,26 @@ internal sealed class ExpressionParser(string text)
 
     private string ReadKey()
     {
-        var begin = _at;
-        while (!IsAtEnd && !EndsKey(text[_at]))
-            _at++;
-        return _at > begin ? text[begin.._at] : throw SyntaxError("expected a key, as in node.labels.zone==a");
+        var begin = _index;
+        while (!IsAtEnd && !EndsKey(text[_index]))
+            _index++;
+        return _index > begin ? text[begin.._index] : throw SyntaxError("expected a key, as in node.labels.zone==a");
     }
 
     private static bool EndsKey(char character) => char.IsWhiteSpace(character) || KeyEnds.Contains(character);
 
     private (ExpressionOperator Operator, bool IsWord) ReadOperator()
     {
-        foreach (var (sign, operation) in Signs)
+        foreach (var (symbol, operation) in Symbols)
         {
-            if (TrySkip(sign))
+            if (TrySkip(symbol))
                 return (operation, false);
         }
-        foreach (var (word, operation) in Words)
+        foreach (var (word, operation) in Keywords)
         {
-            if (Follows(word) && IsEndOfWord(_at + word.Length))
+            if (Follows(word) && IsEndOfWord(_index + word.Length))
             {
-                _at += word.Length;
+                _index += word.Length;
                 return (operation, true);
             }
         }
@@ -80,15 +82,16 @@ internal sealed class ExpressionParser(string text)
 
     private ExpressionValue ReadValue(bool isSoft)
     {
-        var value = text[_at..].TrimEnd();
+        var value = text[_index..].TrimEnd();
         if (value.Length == 0)
             throw SyntaxError("no value after the operator");
-        if (value[0] != '/' && value.IndexOf('=') is >= 0 and var at)
-            throw SyntaxError("more than one operator", _at + at);
+        var equals = value.IndexOf('=');
+        if (value[0] != '/' && equals >= 0)
+            throw SyntaxError("more than one operator", _index + equals);
         if (isSoft && value[0] == '~')
             throw SyntaxError("more than one ~");
-        var position = _at + 1;
-        _at = text.Length;
+        var position = _index + 1;
+        _index = text.Length;
         return new ExpressionValue(value, position);
     }
 
@@ -111,17 +114,18 @@ internal sealed class ExpressionParser(string text)
     private ExpressionValue ReadItem()
     {
         SkipSpace();
-        var begin = _at;
-        var isRegex = !IsAtEnd && text[_at] == '/';
-        while (!IsAtEnd && !(text[_at] is ',' or ')' && (!isRegex || EndsWithSlash(begin))))
-            _at++;
-        var value = text[begin.._at].TrimEnd();
+        var begin = _index;
+        var isRegex = !IsAtEnd && text[_index] == '/';
+        while (!IsAtEnd && !IsAtEndOfItem(begin, isRegex))
+            _index++;
+        var value = text[begin.._index].TrimEnd();
         return value.Length > 0
             ? new ExpressionValue(value, begin + 1)
             : throw SyntaxError("a list cannot contain empty values", begin);
     }
 
-    private bool EndsWithSlash(int begin) => text.AsSpan(begin.._at).TrimEnd() is [_, .., '/'];
+    private bool IsAtEndOfItem(int begin, bool isRegex) =>
+        text[_index] is ',' or ')' && (!isRegex || text.AsSpan(begin.._index).TrimEnd() is [_, .., '/']);
 
     private bool TrySkipTilde()
     {
@@ -129,25 +133,25 @@ internal sealed class ExpressionParser(string text)
         return TrySkip("~");
     }
 
-    private bool TrySkip(string sign)
+    private bool TrySkip(string symbol)
     {
-        if (!Follows(sign))
+        if (!Follows(symbol))
             return false;
-        _at += sign.Length;
+        _index += symbol.Length;
         return true;
     }
 
-    private bool Follows(string sign) => string.CompareOrdinal(text, _at, sign, 0, sign.Length) == 0;
+    private bool Follows(string symbol) => string.CompareOrdinal(text, _index, symbol, 0, symbol.Length) == 0;
 
-    private bool IsEndOfWord(int at) => at == text.Length || char.IsWhiteSpace(text[at]) || text[at] == '(';
+    private bool IsEndOfWord(int index) => index == text.Length || char.IsWhiteSpace(text[index]) || text[index] == '(';
 
     private void SkipSpace()
     {
-        while (!IsAtEnd && char.IsWhiteSpace(text[_at]))
-            _at++;
+        while (!IsAtEnd && char.IsWhiteSpace(text[_index]))
+            _index++;
     }
 
-    private ExpressionException SyntaxError(string why) => SyntaxError(why, _at);
+    private ExpressionException SyntaxError(string reason) => SyntaxError(reason, _index);
 
-    private ExpressionException SyntaxError(string why, int at) => new(text, at + 1, why);
+    private ExpressionException SyntaxError(string reason, int index) => new(text, index + 1, reason);
 }

@@ -5,45 +5,43 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Core.Security;
 
 /// <summary>
-/// Brings back a node that missed a CA rotation. Neither side can verify the other's TLS certificate, so only public
+/// Recovers a node that missed a CA rotation. Neither side can verify the other's TLS certificate, so only public
 /// data is exchanged: the node verifies the new CA by its predecessor's signature, and the manager signs the public
 /// key that the node had before. It does so only for the certificate of the node's latest session. That excludes a
-/// certificate forged with the old CA key after the rotation, but not one that opened a session before its end.
+/// certificate forged with the old CA key after the rotation, but not one that opened a session during the rotation.
 /// </summary>
 internal static class CaCatchUp
 {
     /// <param name="find">returns the node with that id, if there is one</param>
-    /// <exception cref="RefusedException">the node cannot come back</exception>
+    /// <exception cref="RefusedException">the node's certificate is unknown or has expired</exception>
     /// <exception cref="InvalidDataException">the request is malformed</exception>
     public static CatchUpResponse Respond(
         CatchUpRequest request, Cluster cluster, Func<NodeId, Node?> find, DateTimeOffset now)
     {
-        using var shown = PemText.ReadCertificate(request.Certificate, "the node's certificate");
+        using var leaf = PemText.ReadCertificate(request.Certificate, "the node's certificate");
         var response = new CatchUpResponse { Successions = cluster.Successions, Roots = CaRotations.RootsOf(cluster) };
         foreach (var pem in response.Roots)
         {
             using var root = CertificateAuthority.ReadCertificate(pem);
-            if (CertificateCheck.OfNode(shown, root, cluster.Id, CertificateCheck.ClientAuthentication) is null)
+            if (CertificateCheck.OfNode(leaf, root, cluster.Id, CertificateCheck.ClientAuthentication) is null)
                 return response;
         }
-        if (PeerIdentity.Of(shown) is not { } peer || peer.ClusterId != cluster.Id || find(peer.NodeId) is not { } node
+        if (PeerIdentity.Of(leaf) is not { } peer || peer.ClusterId != cluster.Id || find(peer.NodeId) is not { } node
             || node.Tls?.Certificate != PemText.Fingerprint(request.Certificate))
             throw Refused("is not from the cluster's CA, and belongs to no node of the cluster");
-        var left = Validity.Of(shown).NotAfter - now;
-        if (left < TimeSpan.Zero)
+        var remaining = Validity.Of(leaf).NotAfter - now;
+        if (remaining < TimeSpan.Zero)
             throw Refused("has expired");
-        left = left < cluster.Spec.CertificateLifetime ? left : cluster.Spec.CertificateLifetime;
+        var lifetime = remaining < cluster.Spec.CertificateLifetime ? remaining : cluster.Spec.CertificateLifetime;
+        if (lifetime < CertificateAuthority.MinLifetime)
+            lifetime = CertificateAuthority.MinLifetime;
         using var ca = CertificateAuthority.IssuerOf(cluster);
-        return response with
-        {
-            Certificate = ca.Issue(
-                peer.IsManager ? peer with { Role = node.Spec.Role } : peer, shown.PublicKey, now,
-                left > CertificateAuthority.MinLifetime ? left : CertificateAuthority.MinLifetime),
-        };
+        var subject = peer.IsManager ? peer with { Role = node.Spec.Role } : peer;
+        return response with { Certificate = ca.Issue(subject, leaf.PublicKey, now, lifetime) };
     }
 
     /// <summary>The node's next identity; null if the response has nothing new for it.</summary>
-    /// <exception cref="InvalidDataException">the response does not follow from a trusted CA</exception>
+    /// <exception cref="InvalidDataException">the response has no chain of signatures from a trusted CA</exception>
     public static NodeIdentity? Apply(NodeIdentity identity, CatchUpResponse response)
     {
         var trusted = identity.RootPems;
@@ -67,7 +65,7 @@ internal static class CaCatchUp
         throw new InvalidDataException("its certificate does not replace the one of this node");
     }
 
-    private static RefusedException Refused(string why) => new(
+    private static RefusedException Refused(string reason) => new(
         StatusCodes.Status403Forbidden,
-        $"this node's certificate {why}: run `swarmnet leave --force` on this host, and join again");
+        $"this node's certificate {reason}: run `swarmnet leave --force` on this host, and join again");
 }

@@ -15,7 +15,7 @@ namespace Orchestrator.Core.Security;
 /// <param name="files">paths of the protected files, which need not exist</param>
 public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private volatile byte[]? _diskKey;
     private volatile string _unlockKey = "";
     private volatile State _state = State.Off;
@@ -44,7 +44,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <summary>Whether <see cref="Follow"/> has nothing to do for that key.</summary>
     public bool IsAt(string unlockKey)
     {
-        lock (_gate)
+        lock (_lock)
             return _unlockKey == unlockKey && _isConverted;
     }
 
@@ -52,7 +52,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <exception cref="InvalidDataException">the key file is damaged</exception>
     public void Load()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_state != State.Off || !File.Exists(keyFile))
                 return;
@@ -69,7 +69,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <exception cref="InvalidDataException">the key file is damaged</exception>
     public bool TryUnlock(byte[] unlockKey)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (SealedBytes.Open(unlockKey, ReadKeyFile().Key) is not { } diskKey)
                 return false;
@@ -91,17 +91,17 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// callers the later one applies the newer key</param>
     public void Follow(Func<string> unlockKey)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Invariant.Require(!IsLocked, "a locked host changes no key");
-            var wanted = unlockKey();
-            if (wanted != _unlockKey)
+            var desired = unlockKey();
+            if (desired != _unlockKey)
             {
                 if (_state == State.Disabling)
                     Convert();
                 var diskKey = _diskKey ?? RandomNumberGenerator.GetBytes(AtRestCipher.KeySize);
-                Save(wanted.Length == 0 ? State.Disabling : _state == State.Off ? State.Enabling : _state,
-                    diskKey, wanted);
+                var stateWithKey = _state == State.Off ? State.Enabling : _state;
+                Save(desired.Length == 0 ? State.Disabling : stateWithKey, diskKey, desired);
                 _isConverted = false;
             }
             Convert();
@@ -111,15 +111,15 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <summary>Records that the Raft log's key was replaced since autolock was enabled.</summary>
     public void LogKeyReplaced()
     {
-        lock (_gate)
+        lock (_lock)
             if (_state == State.Enabling)
                 Save(State.On, _diskKey!, _unlockKey);
     }
 
-    /// <summary>Turns autolock off, for a host that is no manager. A locked host loses the encrypted files.</summary>
+    /// <summary>Turns autolock off on a host that is not a manager. A locked host loses the encrypted files.</summary>
     public void Remove()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!IsLocked)
             {
@@ -133,10 +133,10 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
         }
     }
 
-    /// <summary>Passes the form to store to <paramref name="store"/>; no conversion runs until that returns.</summary>
+    /// <summary>Encrypts if autolock is on, and calls <paramref name="store"/>. No conversion runs meanwhile.</summary>
     public void Write(byte[] plain, Action<byte[]> store)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Invariant.Require(!IsLocked, "a locked host writes no secrets");
             store(_unlockKey.Length > 0 ? SealedBytes.Seal(_diskKey!, plain) : plain);
@@ -149,7 +149,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <exception cref="InvalidDataException">the file cannot be decrypted</exception>
     public byte[] Read(string path, Func<string, byte[]> read)
     {
-        lock (_gate)
+        lock (_lock)
         {
             var stored = read(path);
             return Decrypt(stored) ?? throw new InvalidDataException(
@@ -163,24 +163,30 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
     /// <inheritdoc cref="Read"/>
     public string ReadText(string path) => Encoding.UTF8.GetString(ReadFile(path));
 
-    private byte[]? Decrypt(byte[] stored) => !SealedBytes.IsSealed(stored) ? stored
-        : _diskKey is { } key ? SealedBytes.Open(key, stored)
-        : null;
+    private byte[]? Decrypt(byte[] stored)
+    {
+        if (!SealedBytes.IsSealed(stored))
+            return stored;
+        return _diskKey is { } key ? SealedBytes.Open(key, stored) : null;
+    }
 
+    /// <summary>Encrypts the protected files, or decrypts them and completes the disabling.</summary>
     private void Convert()
     {
         if (_isConverted)
             return;
-        var seals = _state != State.Disabling;
+        var encrypts = _state != State.Disabling;
         foreach (var path in files)
         {
             DurableFile.Remove(path + ".tmp");
+            if (!File.Exists(path))
+                continue;
+            var stored = File.ReadAllBytes(path);
             // A damaged file is left for its reader to report.
-            if (File.Exists(path) && File.ReadAllBytes(path) is var stored && SealedBytes.IsSealed(stored) != seals
-                && Decrypt(stored) is { } plain)
+            if (SealedBytes.IsSealed(stored) != encrypts && Decrypt(stored) is { } plain)
                 WriteFile(path, plain);
         }
-        if (!seals)
+        if (!encrypts)
         {
             DurableFile.Remove(keyFile);
             (_state, _diskKey) = (State.Off, null);
@@ -198,11 +204,11 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
 
     private (State State, byte[] Key) ReadKeyFile()
     {
-        const int sum = SHA256.HashSizeInBytes;
+        const int hashSize = SHA256.HashSizeInBytes;
         var bytes = File.ReadAllBytes(keyFile);
-        return bytes.Length > sum + 1 && (State)bytes[0] is State.Enabling or State.On or State.Disabling
-            && bytes.AsSpan(^sum).SequenceEqual(SHA256.HashData(bytes.AsSpan(..^sum)))
-                ? ((State)bytes[0], bytes[1..^sum])
+        return bytes.Length > hashSize + 1 && (State)bytes[0] is State.Enabling or State.On or State.Disabling
+            && bytes.AsSpan(^hashSize).SequenceEqual(SHA256.HashData(bytes.AsSpan(..^hashSize)))
+                ? ((State)bytes[0], bytes[1..^hashSize])
                 : throw new InvalidDataException($"the autolock key file {keyFile} is damaged, and this manager's data "
                     + "cannot be read without it. Move the data directory away, then join the cluster again or "
                     + "restore a backup");

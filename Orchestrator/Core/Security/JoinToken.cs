@@ -46,18 +46,20 @@ public sealed class JoinToken
         return true;
     }
 
-    /// <summary>Whether the token was made for the cluster with this CA.</summary>
+    /// <summary>Whether the token was created for the cluster with this CA.</summary>
     public bool IsFor(X509Certificate2 ca) => _digest == DigestOf(ca);
 
     /// <summary>The role that the token grants; null if it is not this cluster's. Compares in constant time.</summary>
     public NodeRole? RoleIn(Cluster cluster)
     {
-        var worker = Equal(cluster.WorkerToken);
-        var manager = Equal(cluster.ManagerToken);
-        return manager ? NodeRole.Manager : worker ? NodeRole.Worker : null;
+        var isWorker = FixedTimeMatches(cluster.WorkerToken);
+        var isManager = FixedTimeMatches(cluster.ManagerToken);
+        if (isManager)
+            return NodeRole.Manager;
+        return isWorker ? NodeRole.Worker : null;
     }
 
-    private bool Equal(string other) =>
+    private bool FixedTimeMatches(string other) =>
         CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(Reveal()), Encoding.UTF8.GetBytes(other));
 
     private static string ProblemOf(string text)

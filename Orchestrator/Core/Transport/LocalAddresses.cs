@@ -27,19 +27,24 @@ public static class LocalAddresses
     /// <returns>a description such as <c>a loopback address</c>; null if the address is not local</returns>
     public static string? KindOf(IPAddress address, IEnumerable<IPAddress> own)
     {
-        var plain = Plain(address);
-        return IPAddress.IsLoopback(plain) ? "a loopback address"
-            : plain.IsIPv6LinkLocal || LinkLocal.Contains(plain) ? "a link-local address"
-            : plain.IsIPv6Multicast || Multicast.Contains(plain) ? "a multicast address"
-            : Unrouted.Any(network => network.Contains(plain)) ? "a reserved address"
-            : own.Any(one => Plain(one).Equals(plain)) ? "a manager's own address"
-            : null;
+        var target = Unwrap(address);
+        if (IPAddress.IsLoopback(target))
+            return "a loopback address";
+        if (target.IsIPv6LinkLocal || LinkLocal.Contains(target))
+            return "a link-local address";
+        if (target.IsIPv6Multicast || Multicast.Contains(target))
+            return "a multicast address";
+        if (Unrouted.Any(network => network.Contains(target)))
+            return "a reserved address";
+        return own.Any(ownAddress => Unwrap(ownAddress).Equals(target)) ? "a manager's own address" : null;
     }
 
     /// <summary>Extracts the IPv4 address from an IPv4-mapped or NAT64 address.</summary>
-    private static IPAddress Plain(IPAddress address) =>
-        address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
-        : address.AddressFamily == AddressFamily.InterNetworkV6 && Nat64.Contains(address)
-            ? new IPAddress(address.GetAddressBytes()[^4..])
-        : address;
+    private static IPAddress Unwrap(IPAddress address)
+    {
+        if (address.IsIPv4MappedToIPv6)
+            return address.MapToIPv4();
+        var isNat64 = address.AddressFamily == AddressFamily.InterNetworkV6 && Nat64.Contains(address);
+        return isNat64 ? new IPAddress(address.GetAddressBytes()[^4..]) : address;
+    }
 }

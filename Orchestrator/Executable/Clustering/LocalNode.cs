@@ -27,12 +27,12 @@ namespace Orchestrator.Executable.Clustering;
 internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 {
     /// <summary>How long daemon shutdown waits for a cancelled command.</summary>
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The retry delay for stopping the tasks of a removed node.</summary>
-    private static readonly TimeSpan RemovalPause = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RemovalRetryDelay = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan FencePause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan FencePollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly HostContext _context;
     private readonly ApiContext _api;
@@ -48,8 +48,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private readonly FactsReader _facts;
     private readonly RegistryClient _registries;
     private readonly LocalNetworks _networks;
-    private readonly SemaphoreSlim _gate = new(1);
-    private readonly CancellationTokenSource _ending = new();
+    private readonly SemaphoreSlim _commandLock = new(1);
+    private readonly CancellationTokenSource _shutdown = new();
     private readonly Channel<RunningNode> _removed = Channel.CreateBounded<RunningNode>(1);
     private volatile RunningNode? _membership;
 
@@ -89,11 +89,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public ILocalNetworks? Networks => _membership?.State.Runtime == RuntimeFactory.Docker ? _networks : null;
 
-    public string? EngineSocket => (_membership is { } current
+    public string? EngineSocket => UsesDocker ? _context.Options.DockerSocket : null;
+
+    private bool UsesDocker => _membership is { } current
         ? current.State.Runtime == RuntimeFactory.Docker
-        : _context.Options.Runtime != RuntimeChoice.Process && File.Exists(_context.Options.DockerSocket))
-        ? _context.Options.DockerSocket
-        : null;
+        : _context.Options.Runtime != RuntimeChoice.Process && File.Exists(_context.Options.DockerSocket);
 
     public LocalNodeStatus Status => _membership?.Status ?? (_locked is { } locked
         ? new LocalNodeStatus
@@ -139,7 +139,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task UnlockAsync(byte[] key, CancellationToken ct)
     {
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         if (_locked is null)
             throw ApiException.Conflict("swarm is not locked");
         if (!_context.Seal.TryUnlock(key))
@@ -150,7 +150,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task ApplyUnlockKeyAsync(CancellationToken ct)
     {
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         if (_membership?.Manager?.Role.Store is not { Current.Cluster: not null } store)
             return;
         try
@@ -166,16 +166,16 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task<string> InitAsync(InitCommand command, CancellationToken aborted)
     {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         if (command.ForceNewCluster)
             return await ForceNewClusterAsync(command);
         NodeRefusals.RequireOutside(Status);
         var addresses = NodeSetup.Choose(command.ListenAddress, command.AdvertiseAddress, _context);
         var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
-        var id = await AllOrNothingAsync(async undo =>
+        var id = await RunWithRollbackAsync(async undo =>
         {
             using var founder = ClusterFounder.Create(command.Spec, _context);
             _context.Seal.Follow(() => founder.UnlockKey);
@@ -191,9 +191,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async Task JoinAsync(JoinCommand command, CancellationToken aborted)
     {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         if (_membership is { } member)
         {
             await RejoinAsync(member, command, ct);
@@ -227,19 +227,20 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async Task JoinUnattendedAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
-        using var held = await EnterAsync(ct);
-        // The file decides, not the status: a member that failed to restart is inactive, and a join erases its log.
+        using var scope = await EnterAsync(ct);
+        // Check the file, not the status: a member that failed to restart is inactive, and a join would erase its log.
         if (_stateFile.IsNewHost)
             await JoinUnderLockAsync(command, managers, ct);
     }
 
+    /// <summary>Gets a certificate, joins the Raft group if it is a manager's, and then starts the agent.</summary>
     private async Task JoinUnderLockAsync(
         JoinCommand command, Func<LiveIdentity, Task<ImmutableArray<string>>> managers, CancellationToken ct)
     {
         var addresses = NodeSetup.ChooseLater(command.ListenAddress, command.AdvertiseAddress, _context);
         var dataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
-        await AllOrNothingAsync(async undo =>
+        await RunWithRollbackAsync(async undo =>
         {
             using var former = _rejoin.LoadExpired();
             _joinKey ??= _context.Ids.Next();
@@ -284,8 +285,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <remarks>Runs to completion even if the client disconnects, so that a node never leaves partially.</remarks>
     public async Task LeaveAsync(bool force, CancellationToken aborted)
     {
-        using var held = await EnterAsync(aborted);
-        var ct = _ending.Token;
+        using var scope = await EnterAsync(aborted);
+        var ct = _shutdown.Token;
         if (_locked is { } locked)
         {
             await _departure.RemoveTasksAsync(locked, ct);
@@ -303,21 +304,21 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (current.Agent.SessionFailure is not { IsClone: true })
             await ClusterJoin.NotifyLeaveAsync(current, _context, ct);
         _rejoin.KeepIfExpired(current);
-        await EndAsync(current);
+        await EndMembershipAsync(current);
         LogLeft(_logger, current.State.ClusterId);
     }
 
     public async Task<RestoredCluster> RestoreAsync(
         RestoreCommand command, Stream backup, CancellationToken aborted)
     {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _ending.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         NodeRefusals.RequireOutside(Status);
         var addresses = NodeSetup.Choose(command.ListenAddress, command.AdvertiseAddress, _context);
         var runtime = await NodeSetup.ChooseRuntimeAsync(_context, ct);
         var restore = await ClusterRestore.ReadAsync(command, backup, _context, ct);
-        var id = await AllOrNothingAsync(async undo =>
+        var id = await RunWithRollbackAsync(async undo =>
         {
             _context.Seal.Follow(() => restore.UnlockKey);
             restore.CreateLog(_paths.Log, addresses.Advertise, _context);
@@ -399,9 +400,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _api.Manager = null;
-        await _ending.CancelAsync();
+        await _shutdown.CancelAsync();
         // Let a running command finish its rollback undisturbed.
-        var hasLock = await _gate.WaitAsync(CommandLimit);
+        var hasLock = await _commandLock.WaitAsync(CommandTimeout);
         if (_membership is { } current)
             await current.DisposeAsync();
         _api.Dispose();
@@ -409,24 +410,28 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _networks.Dispose();
         if (!hasLock)
             return;
-        _gate.Dispose();
-        _ending.Dispose();
+        _commandLock.Dispose();
+        _shutdown.Dispose();
     }
 
     /// <summary>Starts or stops the manager to match the node's desired role, until cancelled.</summary>
-    public Task KeepRoleAsync(CancellationToken ct) => _roles.RunAsync(TryKeepRoleAsync, ct);
+    public Task KeepRoleAsync(CancellationToken ct) => _roles.RunAsync(TryReconcileRoleAsync, ct);
 
-    /// <summary>Stops the exclusive tasks when their lease expires, unless this manager is unlocked before.</summary>
+    /// <summary>Fencing: stops the exclusive tasks when their lease expires, unless this manager is unlocked.</summary>
     public async Task FenceWhileLockedAsync(CancellationToken ct)
     {
         var fence = new LockedFence(_paths.Agent, HostUptime.Read, _context.Time, _logger);
-        while (_locked is not null && fence.HasTasks && !(fence.IsDue && await TryFenceAsync(fence, ct)))
-            await Task.Delay(FencePause, _context.Time, ct);
+        while (_locked is not null && fence.HasTasks)
+        {
+            if (fence.IsDue && await TryFenceAsync(fence, ct))
+                return;
+            await Task.Delay(FencePollInterval, _context.Time, ct);
+        }
     }
 
     private async Task<bool> TryFenceAsync(LockedFence fence, CancellationToken ct)
     {
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         if (_locked is not { } state)
             return true;
         using var network = RunningNode.NetworkOf(state, _context);
@@ -441,22 +446,22 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         await foreach (var removed in _removed.Reader.ReadAllAsync(ct))
         {
             LogRemoved(_logger, removed.State.ClusterId);
-            while (!await TryEndAsync(removed, ct))
-                await Task.Delay(RemovalPause, _context.Time, ct);
+            while (!await TryLeaveAsync(removed, ct))
+                await Task.Delay(RemovalRetryDelay, _context.Time, ct);
         }
     }
 
     /// <summary>Stops the tasks first, because nothing would stop them after the membership ends.</summary>
-    private async Task<bool> TryEndAsync(RunningNode removed, CancellationToken ct)
+    private async Task<bool> TryLeaveAsync(RunningNode removed, CancellationToken ct)
     {
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         if (_membership != removed)
             return true;
         if (!await _departure.TryStopTasksAsync(removed, ct))
             return false;
         try
         {
-            await EndAsync(removed);
+            await EndMembershipAsync(removed);
             return true;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
@@ -466,11 +471,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private async Task<bool> TryKeepRoleAsync(CancellationToken ct)
+    private async Task<bool> TryReconcileRoleAsync(CancellationToken ct)
     {
         // The probe may take seconds, which commands must not wait for.
         var clone = _membership is { } probed && await _identityWatch.IsCloneAsync(probed, ct) ? probed : null;
-        using var held = await EnterAsync(ct);
+        using var scope = await EnterAsync(ct);
         if (_membership is not { } current)
             return true;
         if (current == clone)
@@ -478,9 +483,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         if (current == clone || _identityWatch.HasInvalidCertificate(current))
             return await TryRestartAsync(current);
         var before = current.Manager;
-        var done = await _roles.StepAsync(current, () => Serve(null), ct);
+        var done = await _roles.StepAsync(current, () => SetApiManager(null), ct);
         if (current.Manager != before)
-            Serve(current.Manager);
+            SetApiManager(current.Manager);
         return done;
     }
 
@@ -499,7 +504,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private void Serve(RunningManager? manager) => _api.Manager = manager is null ? null : ContextOf(manager);
+    private void SetApiManager(RunningManager? manager) => _api.Manager = manager is null ? null : ContextOf(manager);
 
     private ManagerContext ContextOf(RunningManager manager) => new(
         manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
@@ -520,7 +525,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             new RunningNodeContext(state, identity, manager), _context, new NodeEvents(
                 () => _removed.Writer.TryWrite(started!), _identities.Save, _roles.Look));
         _membership = started;
-        Serve(manager);
+        SetApiManager(manager);
         _roles.Look();
     }
 
@@ -542,7 +547,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         return state;
     }
 
-    private async Task EndAsync(RunningNode current)
+    private async Task EndMembershipAsync(RunningNode current)
     {
         EndStoredMembership();
         _api.Manager = null;
@@ -577,7 +582,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     }
 
     /// <summary>Runs the steps of becoming a node, and rolls all of them back if one fails.</summary>
-    private async Task<string> AllOrNothingAsync(Func<List<IAsyncDisposable>, Task<string>> steps)
+    private async Task<string> RunWithRollbackAsync(Func<List<IAsyncDisposable>, Task<string>> steps)
     {
         var undo = new List<IAsyncDisposable>();
         try
@@ -599,10 +604,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private async Task<GateLock> EnterAsync(CancellationToken ct)
+    private async Task<LockScope> EnterAsync(CancellationToken ct)
     {
-        await _gate.WaitAsync(ct);
-        return new GateLock(_gate);
+        await _commandLock.WaitAsync(ct);
+        return new LockScope(_commandLock);
     }
 
     private sealed record FirstManager(NodeIdentity Identity, AddressChoice Addresses, string Runtime)
@@ -610,9 +615,9 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         public string DataAddress { get; init; } = "";
     }
 
-    private readonly struct GateLock(SemaphoreSlim gate) : IDisposable
+    private readonly struct LockScope(SemaphoreSlim semaphore) : IDisposable
     {
-        public void Dispose() => gate.Release();
+        public void Dispose() => semaphore.Release();
     }
 
     [LoggerMessage(LogLevel.Information, "created the cluster {Cluster}; this node is {Node}, its first manager")]

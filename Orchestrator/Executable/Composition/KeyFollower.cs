@@ -6,7 +6,7 @@ using Orchestrator.Raft;
 namespace Orchestrator.Executable.Composition;
 
 /// <summary>On every manager: applies changes of the cluster's unlock key and CA to this host's disk.</summary>
-/// <remarks>Create it before the log's loop runs, while the store holds only the snapshot.</remarks>
+/// <remarks>Create it before the Raft loop runs, while the store holds only the snapshot.</remarks>
 internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskSeal seal, ILogger logger)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5), Jitter: 0);
@@ -17,7 +17,6 @@ internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskS
     /// <summary>Whether this manager would know exactly these CAs after a restart without a quorum.</summary>
     public bool HasStored(ImmutableArray<string> roots) => roots.SequenceEqual(_roots);
 
-    /// <summary>Until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         await foreach (var _ in store.WatchAsync(0, ct))
@@ -44,9 +43,10 @@ internal sealed partial class KeyFollower(StateStore store, RaftNode node, DiskS
                 seal.LogKeyReplaced();
                 LogSealed(logger);
             }
-            if (CaRotations.RootsOf(cluster) is var roots && !HasStored(roots))
+            var roots = CaRotations.RootsOf(cluster);
+            if (!HasStored(roots))
             {
-                // The new snapshots let this manager serve catch-ups without a quorum, and drop a replaced CA key.
+                // Writes snapshots without the old CA key. They also let this manager serve CaCatchUp without a quorum.
                 if (!cluster.Successions.IsEmpty)
                     await ReplaceLogKeyAsync(ct);
                 _roots = [.. roots];

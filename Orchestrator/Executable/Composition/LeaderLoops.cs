@@ -32,7 +32,10 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>All that a manager does because it leads. It is made anew for each leadership and ends with it.</summary>
+/// <summary>
+/// The loops that run only on the leader. Each term as leader has its own instance. Its proposals are fenced: they
+/// have no effect in another term.
+/// </summary>
 internal sealed class LeaderLoops
 {
     private readonly Leadership _leadership;
@@ -80,11 +83,19 @@ internal sealed class LeaderLoops
 
     public Dispatcher Dispatcher { get; }
 
-    /// <summary>Until the leadership is lost, or until cancelled.</summary>
+    /// <summary>Runs until the leadership is lost, or until cancelled.</summary>
     public async Task RunAsync(NodeStreams streams, CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, _leadership.Lost);
         await using var loops = new LoopGroup(_context, _context.Logging.For("Roles.LeaderLoops"));
+        StartControllers(loops);
+        StartClusterLoops(loops, streams);
+        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void StartControllers(LoopGroup loops)
+    {
         var queries = new PrometheusPoller(_store, _context.Time);
         var forecasts = new ForecastLoop(_store, _history, _context.Time);
         IController[] controllers =
@@ -100,17 +111,21 @@ internal sealed class LeaderLoops
         ];
         foreach (var controller in controllers)
         {
-            var loop = LoopOf(controller);
+            var loop = CreateControllerLoop(controller);
             if (controller is AutoscaleController)
                 _autoscaler = loop;
             loops.Start(controller.Name, loop.RunAsync);
         }
         loops.Start("queries", queries.RunAsync);
         loops.Start("forecasts", forecasts.RunAsync);
+    }
+
+    private void StartClusterLoops(LoopGroup loops, NodeStreams streams)
+    {
         _remoteProbe = new RemoteDataPathProbe(streams, _context.Time);
         loops.Start("dispatcher", Dispatcher.RunAsync);
-        loops.Start("managers", Keeper().RunAsync);
-        loops.Start("level", Levels().RunAsync);
+        loops.Start("managers", CreateManagerLoop().RunAsync);
+        loops.Start("level", CreateLevelLoop().RunAsync);
         loops.Start("ca", new CaRotationLoop(
             _store, _proposer, _context.Time, _context.Logging.For("Managers.CaRotationLoop")).RunAsync);
         loops.Start("ca expiry", new CaExpiryLoop(
@@ -123,13 +138,13 @@ internal sealed class LeaderLoops
         loops.Start("repository checks", new RepositoryCheckLoop(
             backups, _context.Logging.For("Leader.Backups.RepositoryCheckLoop")).RunAsync);
         loops.Start("history", new RecordingLoop(_history, _store, () => Dispatcher.Usage, _context.Time).RunAsync);
-        loops.Start("addresses", FollowMembersAsync);
-        loops.Start("news", SayWhoLeadsAsync);
-        loops.Start("hooks", TellHooksAsync);
+        loops.Start("addresses", WatchMembersAsync);
+        loops.Start("news", AnnounceLeaderAsync);
+        loops.Start("hooks", DeliverWebhooksAsync);
         loops.Start("problems", new ProblemLoop(
             _store, _proposer, new LocalManagerGroup(_node, _store), _context.Time,
             _context.Logging.For("Problems.ProblemLoop")).RunAsync);
-        loops.Start("certificates", Certificates().RunAsync);
+        loops.Start("certificates", CreateCertificateLoop().RunAsync);
         loops.Start("volume moves", new VolumeMoveLoop(_store, _proposer, streams, _context.Time, _context.Ids)
         {
             Logger = _context.Logging.For("Leader.Volumes.VolumeMoveLoop"),
@@ -139,37 +154,35 @@ internal sealed class LeaderLoops
         {
             Self = self,
         }.RunAsync);
-        await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ended.Token)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task FollowMembersAsync(CancellationToken ct)
+    private async Task WatchMembersAsync(CancellationToken ct)
     {
         await foreach (var _ in _node.WatchAsync(ct))
             Dispatcher.ManagersChanged();
-        // The log has ended, and says why itself.
+        // Raft has shut down, and its own loop logs the cause.
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
-    /// <summary>Once, for the cluster's events.</summary>
-    private async Task SayWhoLeadsAsync(CancellationToken ct)
+    /// <summary>Records the leader change once, so that it appears in the cluster's events.</summary>
+    private async Task AnnounceLeaderAsync(CancellationToken ct)
     {
         var status = _node.Status;
         try
         {
-            // The first leader of a cluster has no row yet, and is told as a new node.
+            // The first leader of a cluster has no node row yet. Its event is the creation of that node.
             if (status.Membership.Find(status.Self) is { } self
                 && _store.Current.Node(new NodeId(self.Node)) is not null)
                 await _fenced.ProposeAsync(new Transaction { At = _context.Now, Leader = self.Node }, ct);
         }
         catch (ProposalException)
         {
-            // Nobody leads: the next one will say so.
+            // The leadership was lost. The next leader records its own event.
         }
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 
-    private async Task TellHooksAsync(CancellationToken ct)
+    private async Task DeliverWebhooksAsync(CancellationToken ct)
     {
         using var sender = HookSender.ForGroup(_node, _context.Time);
         var context = new HookContext(_store, _proposer, sender, _context.Time) { Plugins = _context.Plugins };
@@ -179,7 +192,7 @@ internal sealed class LeaderLoops
         await new HookLoop(context, logger).RunAsync(ct);
     }
 
-    private CertificateLoop Certificates() => new(
+    private CertificateLoop CreateCertificateLoop() => new(
         new CertificateContext(
             _store, _proposer, _context.Time, () => RandomNumberGenerator.GetInt32(int.MaxValue) / (double)int.MaxValue)
         {
@@ -188,16 +201,17 @@ internal sealed class LeaderLoops
         },
         _context.Logging.For("Certificates.CertificateLoop"));
 
-    private ManagerLoop Keeper() => new(_node, _store, _proposer, _context.Logging.For("Managers.ManagerLoop"));
+    private ManagerLoop CreateManagerLoop() =>
+        new(_node, _store, _proposer, _context.Logging.For("Managers.ManagerLoop"));
 
-    private LevelLoop Levels() => new(
+    private LevelLoop CreateLevelLoop() => new(
         _node, _store, _fenced,
         (state, level) => FormatMigration.To(level, state, new NetworkId(_context.Ids.Next()), _context.Now),
         _context.Logging.For("Managers.LevelLoop"));
 
-    private ControllerLoop LoopOf(IController controller)
+    private ControllerLoop CreateControllerLoop(IController controller)
     {
-        // Each loop has its own: Random is not for several threads.
+        // Each loop has its own instance, because Random is not thread-safe.
         var random = new Random(RandomNumberGenerator.GetInt32(int.MaxValue));
         var context = new ControllerContext(_store, _proposer, _context.Time, _context.Ids, random.NextDouble)
         {

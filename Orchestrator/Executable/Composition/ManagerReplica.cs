@@ -19,19 +19,19 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>The replicated state and this host's member of the managers' group; what it does while it leads.</summary>
+/// <summary>This host's Raft member and its replica of the state. Runs the leader's loops while it leads.</summary>
 internal sealed partial class ManagerReplica : IAsyncDisposable
 {
     private readonly HostContext _context;
     private readonly ILogger _logger;
     private readonly PeerTransport _transport;
 
-    // What decides stops before the log that it proposes to.
-    private readonly LoopGroup _logLoops;
-    private readonly LoopGroup _leading;
+    // Two groups, because the loops that propose commands must stop before the Raft loop.
+    private readonly LoopGroup _raftLoops;
+    private readonly LoopGroup _managerLoops;
     private readonly GroupEntry _entry;
     private readonly Action _removed;
-    private volatile LeaderLoops? _work;
+    private volatile LeaderLoops? _leaderLoops;
 
     private ManagerReplica(
         StateStore store, string address, ManagerOptions options, LiveIdentity identity, HostContext context)
@@ -40,8 +40,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         _removed = options.Removed;
         _context = context;
         _logger = context.Logging.For("Roles.ManagerReplica");
-        _logLoops = new LoopGroup(context, _logger);
-        _leading = new LoopGroup(context, _logger);
+        _raftLoops = new LoopGroup(context, _logger);
+        _managerLoops = new LoopGroup(context, _logger);
         var connector = ClusterConnector.ForNode(identity, context.Time);
         _transport = new PeerTransport(
             new PeerContext(connector, context.Time, context.Logging.For("Consensus.Transport.PeerTransport"))
@@ -87,32 +87,30 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public OneOffSessions OneOffs { get; } = new();
 
-    /// <summary>For everybody but the leader's own work.</summary>
+    /// <summary>For all callers except the leader's loops, which have their own proposer for each term.</summary>
     public IProposer Proposer { get; }
 
     public IManagerGroup Group { get; }
 
-    /// <summary>Takes what other managers send.</summary>
+    /// <summary>Receives the Raft messages of other managers.</summary>
     public PeerReceiver Receiver { get; }
 
-    /// <summary>Takes other managers into the group.</summary>
+    /// <summary>Adds other managers to the Raft group.</summary>
     public GroupAdmission Admission { get; }
 
-    /// <summary>This member was removed from the group: for ever, so its log may go.</summary>
+    /// <summary>This member was permanently removed from the group, so its log may be deleted.</summary>
     public bool WasRemoved { get; private set; }
 
     /// <summary>There is no other manager.</summary>
-    public bool IsAlone =>
-        Node.Status is var status && status.Membership.Members is [var only] && only.Id == status.Self;
+    public bool IsAlone => IsOnlyMember(Node.Status);
 
-    /// <summary>Null while another manager leads, or none.</summary>
-    public Dispatcher? Dispatcher => _work?.Dispatcher;
+    /// <summary>Null unless this manager is the leader.</summary>
+    public Dispatcher? Dispatcher => _leaderLoops?.Dispatcher;
 
-    /// <summary><c>ip:port</c> of another manager that leads; empty while none is known.</summary>
-    public string LeaderAddress =>
-        Node.Status is var status && status.Leader != status.Self ? status.LeaderMember?.Address ?? "" : "";
+    /// <summary>The leader's <c>ip:port</c>; empty if it is unknown or is this manager.</summary>
+    public string LeaderAddress => RemoteLeaderAddress(Node.Status);
 
-    /// <summary><c>ip:port</c> of the other managers, as this one's log has them.</summary>
+    /// <summary>The <c>ip:port</c> of the other managers, according to this manager's log.</summary>
     public IEnumerable<string> Others
     {
         get
@@ -122,34 +120,36 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         }
     }
 
-    /// <summary>Opens the log and takes part in the group; decides whenever this manager leads.</summary>
-    /// <param name="address"><c>ip:port</c> where the others reach this member</param>
+    /// <summary>Opens the Raft log, and starts Raft and the manager's loops.</summary>
+    /// <param name="address">the advertised <c>ip:port</c></param>
     /// <exception cref="LogException">the log cannot be used</exception>
     public static ManagerReplica Start(
         StateStore store, string address, ManagerOptions options, LiveIdentity identity, HostContext context,
         NodeStreams streams)
     {
-        var role = new ManagerReplica(store, address, options, identity, context);
-        role._logLoops.Start("log", role.Node.RunAsync);
-        role._leading.Start("leadership", ct => role.LeadAsync(streams, ct));
-        role._leading.Start("entry", role.KeepEnteredAsync);
-        role._leading.Start("keys", new KeyRotation(role.Node, context.Logging.For("Consensus.KeyRotation")).RunAsync);
-        role._leading.Start("cluster keys", role.Keys.RunAsync);
-        role._leading.Start("history copy", ct => role.CopyHistoryAsync(identity, ct));
-        role._leading.Start("quorum alarm", ct => role.ReportQuorumLossAsync(identity.Current.NodeId, ct));
-        role._leading.Start("one-off jobs",
-            ct => role.OneOffs.SweepAsync(store, role.Proposer, identity.Current.NodeId, context.Time, ct));
+        var replica = new ManagerReplica(store, address, options, identity, context);
+        replica._raftLoops.Start("log", replica.Node.RunAsync);
+        replica._managerLoops.Start("leadership", ct => replica.LeadAsync(streams, ct));
+        replica._managerLoops.Start("entry", replica.MaintainMembershipAsync);
+        replica._managerLoops.Start(
+            "keys", new KeyRotation(replica.Node, context.Logging.For("Consensus.KeyRotation")).RunAsync);
+        replica._managerLoops.Start("cluster keys", replica.Keys.RunAsync);
+        replica._managerLoops.Start("history copy", ct => replica.CopyHistoryAsync(identity, ct));
+        replica._managerLoops.Start("quorum alarm", ct => replica.ReportQuorumLossAsync(identity.Current.NodeId, ct));
+        replica._managerLoops.Start("one-off jobs",
+            ct => replica.OneOffs.SweepAsync(store, replica.Proposer, identity.Current.NodeId, context.Time, ct));
         if (context.PluginHost is { } plugins)
-            role._leading.Start("plugins", new PluginFollower(plugins, store, role.Proposer, context.Time).RunAsync);
-        return role;
+            replica._managerLoops.Start(
+                "plugins", new PluginFollower(plugins, store, replica.Proposer, context.Time).RunAsync);
+        return replica;
     }
 
     /// <summary>For a host that becomes a manager: completes when it belongs to the group.</summary>
-    /// <exception cref="GroupException">it does not, for the stated reason</exception>
+    /// <exception cref="GroupException">the host could not join</exception>
     public Task JoinAsync(CancellationToken ct) => _entry.JoinAsync(ct);
 
     /// <summary>
-    /// The first leader of a later term that is known here, this manager too; null when the log ends.
+    /// Waits for a leader of a later term, which may be this manager. Returns null when Raft shuts down.
     /// </summary>
     public async Task<LeaderNotice?> NextLeaderAsync(ulong term, CancellationToken ct)
     {
@@ -159,7 +159,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         return null;
     }
 
-    /// <summary>For the only manager: its state is complete. A start does not depend on it.</summary>
+    /// <summary>For a single manager: waits until its state is complete. A failed proposal is only logged.</summary>
     /// <exception cref="LogException">the disk failed or an entry cannot be applied</exception>
     public async Task ReadyAsync()
     {
@@ -173,19 +173,25 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether a node with a manager's certificate is a manager still, as far as is known here.</summary>
+    /// <summary>Whether a node with a manager's certificate is still a manager, according to this replica.</summary>
     public bool IsManager(PeerIdentity peer) => ManagerRecognition.Has(Node.Status, Store.Current, peer.NodeId);
 
     public async ValueTask DisposeAsync()
     {
-        await _leading.DisposeAsync();
+        await _managerLoops.DisposeAsync();
         History.Dispose();
-        await _logLoops.DisposeAsync();
+        await _raftLoops.DisposeAsync();
         await Node.DisposeAsync();
         await _transport.DisposeAsync();
     }
 
-    private async Task KeepEnteredAsync(CancellationToken ct)
+    private static bool IsOnlyMember(MemberStatus status) =>
+        status.Membership.Members is [var only] && only.Id == status.Self;
+
+    private static string RemoteLeaderAddress(MemberStatus status) =>
+        status.Leader != status.Self ? status.LeaderMember?.Address ?? "" : "";
+
+    private async Task MaintainMembershipAsync(CancellationToken ct)
     {
         if (await _entry.UntilRemovedAsync(ct))
         {
@@ -220,8 +226,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     {
         using var client = new HistoryClient(ClusterConnector.ForNode(identity, _context.Time), _context.Time);
         await new HistoryReplication(
-            History, () => _work is null ? new(false, [LeaderAddress]) : new(true, [.. Others]), client.FetchAsync,
-            _context.Time, _context.Logging.For("Histories.HistoryReplication")).RunAsync(ct);
+            History, () => _leaderLoops is null ? new(false, [LeaderAddress]) : new(true, [.. Others]),
+            client.FetchAsync, _context.Time, _context.Logging.For("Histories.HistoryReplication")).RunAsync(ct);
     }
 
     private async Task LeadAsync(NodeStreams streams, CancellationToken ct)
@@ -229,13 +235,13 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         while (await Node.LeadAsync(ct) is { } leadership)
         {
             LogLeads(_logger, leadership.Term);
-            _work = new LeaderLoops(leadership, Store, Node, History, _context);
-            await _work.RunAsync(streams, ct);
-            _work = null;
+            _leaderLoops = new LeaderLoops(leadership, Store, Node, History, _context);
+            await _leaderLoops.RunAsync(streams, ct);
+            _leaderLoops = null;
             ct.ThrowIfCancellationRequested();
             LogLeadsNoMore(_logger, leadership.Term, leadership.EndReason);
         }
-        // The log has ended, and says why itself.
+        // Raft has shut down, and its own loop logs the cause.
         await Task.Delay(Timeout.InfiniteTimeSpan, _context.Time, ct);
     }
 

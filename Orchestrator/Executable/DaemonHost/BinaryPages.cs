@@ -54,15 +54,19 @@ internal static class BinaryPages
     internal static List<(nuint Start, nuint End)> Find(IEnumerable<string> smaps, string binary)
     {
         var found = new List<(nuint, nuint)>();
-        var (mapping, zeros) = (default((nuint, nuint)?), 0);
+        (nuint, nuint)? mapping = null;
+        var zeroCounters = 0;
+        // Each mapping has a header line and then its counters, of which both Anonymous and Swap must be 0.
         foreach (var line in smaps)
         {
-            var words = line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries);
-            if (words is [var range, _, _, _, _, ..] && range.Split('-') is [var start, var end])
-                (mapping, zeros) = (words is [_, "r-xp" or "r--p", _, _, _, var path] && path == binary
-                    ? (Parse(start), Parse(end))
-                    : null, 0);
-            else if (words is ["Anonymous:" or "Swap:", "0", _] && ++zeros == 2 && mapping is { } clean)
+            var fields = line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries);
+            if (fields is [var range, _, _, _, _, ..] && range.Split('-') is [var start, var end])
+            {
+                var isReadOnlyBinary = fields is [_, "r-xp" or "r--p", _, _, _, var path] && path == binary;
+                mapping = isReadOnlyBinary ? (Parse(start), Parse(end)) : null;
+                zeroCounters = 0;
+            }
+            else if (fields is ["Anonymous:" or "Swap:", "0", _] && ++zeroCounters == 2 && mapping is { } clean)
                 found.Add(clean);
         }
         return found;

@@ -19,7 +19,7 @@ namespace Orchestrator.Executable.Doctor;
 internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
 {
     /// <summary>Allows for up to six probes of other nodes.</summary>
-    private static readonly TimeSpan NetworkLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan NetworkTimeout = TimeSpan.FromSeconds(20);
 
     private readonly DiskProbe _disk = new(openDisk, context.Time);
 
@@ -36,10 +36,7 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         Disconnection = membership?.Agent.SessionFailure is { } failure
             ? new DisconnectionFacts(failure.Manager, failure.Error, failure.IsClone)
             : null,
-        LostAddress = membership?.Manager is { Address: var advertised }
-            && await AdvertisedAddress.IsLostAsync(advertised, membership.Identity, context.Time, ct)
-                ? advertised
-                : "",
+        LostAddress = await LostAddressAsync(membership, ct),
         Group = membership?.Manager is { } manager
             ? await GroupAsync(
                 manager.Role.Node.Status, ClusterConnector.ForNode(membership.Identity, context.Time), ct)
@@ -48,11 +45,18 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         Firewalls = membership is null ? [] : await FirewallProbe.ReadAsync(membership, context.Time, ct),
     };
 
+    /// <returns>the manager's advertised address if it no longer leads to this host; otherwise empty</returns>
+    private async Task<string> LostAddressAsync(RunningNode? membership, CancellationToken ct) =>
+        membership?.Manager is { Address: var advertised }
+        && await AdvertisedAddress.IsLostAsync(advertised, membership.Identity, context.Time, ct)
+            ? advertised
+            : "";
+
     private async Task<NetworkFacts?> NetworksAsync(RunningNode membership, CancellationToken ct)
     {
         try
         {
-            return await membership.ExamineNetworksAsync(ct).WaitAsync(NetworkLimit, context.Time, ct);
+            return await membership.ExamineNetworksAsync(ct).WaitAsync(NetworkTimeout, context.Time, ct);
         }
         catch (Exception exception) when (exception is NetworkException or TimeoutException)
         {
@@ -74,15 +78,15 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
     private async Task<PeerFacts> PeerAsync(
         PeerStatus peer, MemberId self, ClusterConnector connector, CancellationToken ct)
     {
-        var answer = await new PeerProbe(connector, context.Time).AskAsync(peer.Member.Address, ct);
+        var response = await new PeerProbe(connector, context.Time).AskAsync(peer.Member.Address, ct);
         return new PeerFacts
         {
             Address = peer.Member.Address,
             IsReachable = peer.IsReachable,
             Problem = peer.Problem,
-            Answer = answer is null
+            Answer = response is null
                 ? null
-                : new PeerAnswer(answer.Links.Reached.Contains(self.Value), answer.Ahead, answer.RoundTrip),
+                : new PeerAnswer(response.Links.Reached.Contains(self.Value), response.Ahead, response.RoundTrip),
         };
     }
 
@@ -106,9 +110,12 @@ internal sealed class FactsReader(HostContext context, Func<ILogDisk> openDisk)
         }
     }
 
-    private static int CgroupVersion() => File.Exists("/sys/fs/cgroup/cgroup.controllers") ? 2
-        : Directory.Exists("/sys/fs/cgroup/memory") ? 1
-        : 0;
+    private static int CgroupVersion()
+    {
+        if (File.Exists("/sys/fs/cgroup/cgroup.controllers"))
+            return 2;
+        return Directory.Exists("/sys/fs/cgroup/memory") ? 1 : 0;
+    }
 
     /// <summary>The effective (soft) limit on open files.</summary>
     private static long? OpenFiles()

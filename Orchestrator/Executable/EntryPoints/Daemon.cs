@@ -26,7 +26,7 @@ internal sealed partial class Daemon(HostContext context)
 {
     private readonly ILogger _logger = context.Logging.For("Hosting.Daemon");
 
-    /// <summary>Serves until SIGTERM or SIGINT. Tasks outlive it.</summary>
+    /// <summary>Serves until SIGTERM or SIGINT. Tasks keep running after the daemon exits.</summary>
     /// <returns>0 after a requested shutdown, 1 after a failure</returns>
     public async Task<int> RunAsync(CancellationToken ct)
     {
@@ -58,6 +58,7 @@ internal sealed partial class Daemon(HostContext context)
         return 1;
     }
 
+    /// <summary>Starts the components in dependency order. They are disposed in reverse order.</summary>
     private async Task ServeAsync(HostContext context, CancellationToken stop)
     {
         var directory = DataPaths.Create(context.Options.DataDirectory);
@@ -69,7 +70,7 @@ internal sealed partial class Daemon(HostContext context)
         await using var auditing = new LoopGroup(context, _logger); // stops after the listeners
         auditing.Start("audit", context.Audit!.RunAsync);
         using var gauges = ProcessGauges.Create();
-        var exports = TelemetryExport.IsWanted(Environment.GetEnvironmentVariable);
+        var exportsTelemetry = TelemetryExport.IsWanted(Environment.GetEnvironmentVariable);
         using var sockets = new ApiSockets();
         await sockets.OpenAsync(context);
         await using var node = new LocalNode(context);
@@ -84,6 +85,12 @@ internal sealed partial class Daemon(HostContext context)
         await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
         await using var discovery = NodeDiscovery.Start(node, context);
         await using var loops = new LoopGroup(context, _logger);
+        StartLoops(loops, node, context, exportsTelemetry);
+        await RunUntilStoppedAsync(loops, node, context, stop);
+    }
+
+    private static void StartLoops(LoopGroup loops, LocalNode node, HostContext context, bool exportsTelemetry)
+    {
         loops.Start("removal", node.LeaveWhenRemovedAsync);
         loops.Start("role", node.KeepRoleAsync);
         if (node.Status.IsLocked)
@@ -95,8 +102,14 @@ internal sealed partial class Daemon(HostContext context)
         loops.Start("idle memory", token => IdleMemory.RunAsync(context.Time, IdleMemory.LightDaemonLoad, token));
         var metricSink = new MetricSink(node.Api, context.Plugins, context.Options.Hostname);
         loops.Start("metric sinks", metricSink.Loops(context.Logging).RunAsync);
-        if (exports)
+        if (exportsTelemetry)
             loops.Start("telemetry", token => TelemetryExport.RunAsync(context, node.Api, token));
+    }
+
+    /// <summary>Reports readiness to systemd, waits for a signal or a fatal error, and begins the shutdown.</summary>
+    private async Task RunUntilStoppedAsync(
+        LoopGroup loops, LocalNode node, HostContext context, CancellationToken stop)
+    {
         var systemd = SystemdNotifier.FromEnvironment(context.Time, _logger);
         using var watchdog = new CancellationTokenSource();
         var heartbeats = systemd.RunWatchdogAsync(() => !context.Fatal.Task.IsCompleted, watchdog.Token);

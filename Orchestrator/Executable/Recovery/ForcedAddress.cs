@@ -28,11 +28,14 @@ internal static class ForcedAddress
     }
 
     /// <summary>With a wildcard listen address, the advertised IP stays the same, but the port may change.</summary>
-    private static string Advertised(InitCommand command, StoredNode state, string listen) =>
-        command.AdvertiseAddress.Length > 0 ? command.AdvertiseAddress
-        : IPEndPoint.TryParse(listen, out var point) && !point.Address.Equals(IPAddress.Any)
-            && !point.Address.Equals(IPAddress.IPv6Any) ? ""
-        : IPEndPoint.Parse(state.AdvertiseAddress).Address.ToString();
+    private static string Advertised(InitCommand command, StoredNode state, string listen)
+    {
+        if (command.AdvertiseAddress.Length > 0)
+            return command.AdvertiseAddress;
+        var isSpecific = IPEndPoint.TryParse(listen, out var endPoint)
+            && !endPoint.Address.Equals(IPAddress.Any) && !endPoint.Address.Equals(IPAddress.IPv6Any);
+        return isSpecific ? "" : IPEndPoint.Parse(state.AdvertiseAddress).Address.ToString();
+    }
 
     /// <summary>Test-binds the address before anything stops. Skips the port that this manager still holds.</summary>
     /// <returns>the endpoint with the actual port</returns>

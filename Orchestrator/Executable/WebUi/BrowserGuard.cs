@@ -37,10 +37,15 @@ internal sealed class BrowserGuard(RequestDelegate next, ApiContext api, DaemonO
     private static bool IsName(HostString host, string name) =>
         host.Host.Equals(name, StringComparison.OrdinalIgnoreCase);
 
-    private bool IsSameOrigin(StringValues origin, HostString host) => StringValues.IsNullOrEmpty(origin)
-        || (Uri.TryCreate(origin.ToString(), UriKind.Absolute, out var from)
-            && ((Uri.TryCreate($"{from.Scheme}://{host.Value}", UriKind.Absolute, out var own)
-                    && from.Authority.Equals(own.Authority, StringComparison.OrdinalIgnoreCase))
-                || (options.PageUrl is { } url && from.GetLeftPart(UriPartial.Authority) == url.GetLeftPart(
-                    UriPartial.Authority))));
+    private bool IsSameOrigin(StringValues origin, HostString host)
+    {
+        if (StringValues.IsNullOrEmpty(origin))
+            return true;
+        if (!Uri.TryCreate(origin.ToString(), UriKind.Absolute, out var source))
+            return false;
+        var isRequestHost = Uri.TryCreate($"{source.Scheme}://{host.Value}", UriKind.Absolute, out var own)
+            && source.Authority.Equals(own.Authority, StringComparison.OrdinalIgnoreCase);
+        return isRequestHost || (options.PageUrl is { } url
+            && source.GetLeftPart(UriPartial.Authority) == url.GetLeftPart(UriPartial.Authority));
+    }
 }

@@ -46,7 +46,9 @@ public static class VolumeDrivers
     private static bool IsBind(DriverConfig driver) =>
         driver.Options.GetValueOrDefault("o", "").Split(',').Any(option => option.Trim() is "bind" or "rbind");
 
-    private static string NameOf(DriverConfig driver) => driver.Name.Length == 0 ? Local
-        : driver.Name.EndsWith(DefaultTag, StringComparison.Ordinal) ? driver.Name[..^DefaultTag.Length]
-        : driver.Name;
+    private static string NameOf(DriverConfig driver)
+    {
+        var name = driver.Name.Length == 0 ? Local : driver.Name;
+        return name.EndsWith(DefaultTag, StringComparison.Ordinal) ? name[..^DefaultTag.Length] : name;
+    }
 }

@@ -15,9 +15,9 @@ namespace Orchestrator.Core.Primitives.Archives;
 [SupportedOSPlatform("linux")]
 internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
 {
-    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
-    private const UnixFileMode Usual = Private | UnixFileMode.GroupRead | UnixFileMode.GroupExecute
+    private const UnixFileMode DefaultMode = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
     private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
@@ -25,7 +25,7 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     private readonly List<(string[] Path, TarEntry Entry)> _directories = [];
     private string _target = "";
 
-    /// <summary>What a destination path is, and the path of the file if it is a link to one.</summary>
+    /// <summary>The destination's file type and path. A link to a file or to a missing path is resolved.</summary>
     public static (string Path, PathKind Kind) Examine(string destination)
     {
         var path = destination.TrimEnd('/') is { Length: > 0 } trimmed ? trimmed : "/";
@@ -58,7 +58,7 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         string[] copy = plan.Name == CopyPlan.Contents ? [] : [plan.Name];
         return (plan.Directory, names => names.AsSpan().StartsWith(root)
             ? [.. copy, .. names.AsSpan(root.Length)]
-            : throw Refusal(string.Join('/', names), "is not part of the requested path"));
+            : throw EntryError(string.Join('/', names), "is not part of the requested path"));
     });
 
     /// <summary>A leading slash is dropped, as tar does.</summary>
@@ -66,11 +66,11 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     {
         string[] parts = [.. name.Split('/').Where(part => part is not ("" or "."))];
         return parts.Contains("..") || name.Contains('\0', StringComparison.Ordinal)
-            ? throw Refusal(name, "leads outside the destination")
+            ? throw EntryError(name, "leads outside the destination")
             : parts;
     }
 
-    private static TaskAccessException Refusal(string name, string reason) =>
+    private static TaskAccessException EntryError(string name, string reason) =>
         new(TaskFailure.Failed, $"the archive's entry {name} {reason}");
 
     private static TarEntry? Next(TarReader reader)
@@ -103,7 +103,7 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
             using var root = FileCalls.OpenRoot(_target);
             for (var entry = first; entry is not null; entry = Next(reader))
                 Create(root, entry, map);
-            // Last and deepest first: a mode may forbid writing, and each new entry changes the parent's time.
+            // Directory attributes are set last, deepest first: a mode may forbid writes, and writes change the mtime.
             foreach (var (path, entry) in _directories.OrderByDescending(directory => directory.Path.Length))
             {
                 using var directory = OpenDirectory(root, path, createMode: null);
@@ -125,17 +125,26 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         {
             if (isDirectory)
                 return; // the destination keeps its own mode and owner
-            throw Refusal(entry.Name, "would replace the destination directory");
+            throw EntryError(entry.Name, "would replace the destination directory");
         }
-        using var parent = OpenDirectory(root, path[..^1], Usual);
+        using var parent = OpenDirectory(root, path[..^1], DefaultMode);
         if (isDirectory)
         {
-            OpenChild(parent, path, Private).Dispose();
+            OpenChild(parent, path, OwnerOnly).Dispose();
             _directories.Add((path, entry));
             return;
         }
 
-        // The rename replaces a link instead of following it, and a failed copy leaves the previous file intact.
+        ReplaceFile(root, parent, entry, path, map);
+    }
+
+    /// <summary>
+    /// Creates the entry under a temporary name and renames it. The rename replaces a link instead of following it,
+    /// and a failed copy leaves the previous file intact.
+    /// </summary>
+    private void ReplaceFile(
+        SafeFileHandle root, SafeFileHandle parent, TarEntry entry, string[] path, Func<string[], string[]> map)
+    {
         try
         {
             switch (entry.EntryType)
@@ -155,7 +164,7 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
                     warn($"skipped {entry.Name}: it is not a regular file\n");
                     return;
                 default:
-                    throw Refusal(entry.Name, $"is invalid or has the unsupported type {entry.EntryType}");
+                    throw EntryError(entry.Name, $"is invalid or has the unsupported type {entry.EntryType}");
             }
             Check(FileCalls.Rename(parent, _temporary, path[^1]), "replace", path);
         }
@@ -170,13 +179,13 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         // Sparse files of this format would be extracted with their map as content.
         if (entry is PaxTarEntry pax
             && pax.ExtendedAttributes.Keys.Any(key => key.StartsWith("GNU.sparse.", StringComparison.Ordinal)))
-            throw Refusal(entry.Name, "is a sparse file: create the archive without --sparse");
-        using var file = FileCalls.CreateFile(parent, _temporary) ?? throw FileCalls.Failure("create", Show(path));
+            throw EntryError(entry.Name, "is a sparse file: create the archive without --sparse");
+        using var file = FileCalls.CreateFile(parent, _temporary) ?? throw FileCalls.Failure("create", FullPath(path));
         for (long written = 0; written < entry.Length;)
         {
             var count = entry.DataStream?.Read(_buffer) ?? 0;
             if (count == 0)
-                throw Refusal(entry.Name, $"is truncated after {written} of {entry.Length} bytes");
+                throw EntryError(entry.Name, $"is truncated after {written} of {entry.Length} bytes");
             RandomAccess.Write(file, _buffer.AsSpan(0, count), written);
             written += count;
         }
@@ -187,7 +196,7 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         SetModeAndTime(file, entry);
     }
 
-    /// <param name="createMode">of the directories that are missing; null: they must exist</param>
+    /// <param name="createMode">the mode for missing directories; null if they must exist</param>
     private SafeFileHandle OpenDirectory(SafeFileHandle root, string[] path, UnixFileMode? createMode)
     {
         var directory = new SafeFileHandle(root.DangerousGetHandle(), ownsHandle: false);
@@ -206,9 +215,9 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         if (Errno.Last == Errno.ENOENT && createMode is { } mode
             && !FileCalls.CreateDirectory(parent, path[^1], mode)
             && Errno.Last != Errno.EEXIST)
-            throw FileCalls.Failure("create", Show(path));
+            throw FileCalls.Failure("create", FullPath(path));
         return FileCalls.OpenDirectory(parent, path[^1])
-            ?? throw FileCalls.Failure("open (without following symbolic links) the directory", Show(path));
+            ?? throw FileCalls.Failure("open (without following symbolic links) the directory", FullPath(path));
     }
 
     private void SetOwner(SafeFileHandle parent, string name, TarEntry entry, string[] path)
@@ -235,8 +244,8 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
     private void Check(bool hasSucceeded, string action, string[] path)
     {
         if (!hasSucceeded)
-            throw FileCalls.Failure(action, Show(path));
+            throw FileCalls.Failure(action, FullPath(path));
     }
 
-    private string Show(ReadOnlySpan<string> path) => Path.Join(_target, string.Join('/', path));
+    private string FullPath(ReadOnlySpan<string> path) => Path.Join(_target, string.Join('/', path));
 }

@@ -1,8 +1,8 @@
 namespace Orchestrator.Core.Primitives.Collections;
 
 /// <summary>
-/// Diffs a map against one derived from it. Shared pages are skipped, so the cost is proportional to the changes.
-/// Values are compared by reference.
+/// Diffs a map against one derived from it, by merging their keys in order. Shared B+ tree pages are skipped, so the
+/// cost is proportional to the changes. Values are compared by reference.
 /// </summary>
 internal static class MapDifference
 {
@@ -11,21 +11,27 @@ internal static class MapDifference
     {
         if (ReferenceEquals(before.Root, after.Root))
             yield break;
-        var (old, now) = (new Reader<T>(before.Root), new Reader<T>(after.Root));
+        var (old, current) = (new Reader<T>(before.Root), new Reader<T>(after.Root));
         while (true)
         {
-            if (old.TrySkipWith(now))
+            if (old.TrySkipWith(current))
                 continue;
-            var (hasOld, hasNow) = (old.TryOpen(), now.TryOpen());
-            if (!hasOld && !hasNow)
+            var (hasOld, hasCurrent) = (old.TryEnterLeaf(), current.TryEnterLeaf());
+            if (!hasOld && !hasCurrent)
                 yield break;
-            var order = !hasOld ? 1 : !hasNow ? -1 : string.CompareOrdinal(old.Key, now.Key);
+            // Negative: the key was removed. Positive: it was added. Zero: both maps have it.
+            var order = (hasOld, hasCurrent) switch
+            {
+                (false, _) => 1,
+                (_, false) => -1,
+                _ => string.CompareOrdinal(old.Key, current.Key),
+            };
             var change = new MapChange<T>(
-                order <= 0 ? old.Key : now.Key, order <= 0 ? old.Value : null, order >= 0 ? now.Value : null);
+                order <= 0 ? old.Key : current.Key, order <= 0 ? old.Value : null, order >= 0 ? current.Value : null);
             if (order <= 0)
                 old.Next();
             if (order >= 0)
-                now.Next();
+                current.Next();
             if (!ReferenceEquals(change.Before, change.After))
                 yield return change;
         }
@@ -42,11 +48,11 @@ internal static class MapDifference
         private Branch<T>? _branch;
         private int _slot;
         private Leaf<T>? _leaf;
-        private int _at;
+        private int _index;
 
-        public string Key => _leaf!.Slots.KeyAt(_at).Text;
+        public string Key => _leaf!.Slots.KeyAt(_index).Text;
 
-        public T Value => _leaf!.Slots.ValueAt(_at);
+        public T Value => _leaf!.Slots.ValueAt(_index);
 
         /// <summary>If both readers are between pages, skips a shared next page or descends into branches.</summary>
         /// <returns>false if values must be read next</returns>
@@ -60,32 +66,32 @@ internal static class MapDifference
                 other.Advance();
                 return true;
             }
-            var (opened, otherOpened) = (TryOpenBranch(), other.TryOpenBranch());
-            return opened || otherOpened;
+            var (entered, otherEntered) = (TryEnterBranch(), other.TryEnterBranch());
+            return entered || otherEntered;
         }
 
-        /// <returns>false at the end</returns>
-        public bool TryOpen()
+        /// <summary>Descends to the next leaf, unless one is being read. Returns false at the end.</summary>
+        public bool TryEnterLeaf()
         {
             if (_leaf is not null)
                 return true;
-            while (TryOpenBranch())
+            while (TryEnterBranch())
             {
             }
             if (_next is null)
                 return false;
-            (_leaf, _at) = ((Leaf<T>)_next, 0);
+            (_leaf, _index) = ((Leaf<T>)_next, 0);
             Advance();
             return true;
         }
 
         public void Next()
         {
-            if (++_at == _leaf!.Count)
+            if (++_index == _leaf!.Count)
                 _leaf = null;
         }
 
-        private bool TryOpenBranch()
+        private bool TryEnterBranch()
         {
             if (_next is not Branch<T> branch)
                 return false;

@@ -80,21 +80,22 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     /// <summary>A range scan of the entries whose keys start with the prefix, in order.</summary>
     public IEnumerable<KeyValuePair<string, T>> StartingWith(string prefix)
     {
-        var open = new Stack<Page<T>>();
+        var pending = new Stack<Page<T>>();
         if (_root is not null)
-            open.Push(_root);
+            pending.Push(_root);
         // Only the path to the first match needs a search; later pages are read from their start.
-        for (var isFirst = true; open.TryPop(out var page);)
+        for (var isFirst = true; pending.TryPop(out var page);)
         {
             if (page is Branch<T> branch)
             {
-                for (var i = branch.Count - 1; i >= (isFirst ? branch.SlotFor(new SortKey(prefix)) : 0); i--)
-                    open.Push(branch.Slots.ValueAt(i));
+                var firstChild = isFirst ? branch.SlotFor(new SortKey(prefix)) : 0;
+                for (var i = branch.Count - 1; i >= firstChild; i--)
+                    pending.Push(branch.Slots.ValueAt(i));
                 continue;
             }
             var slots = ((Leaf<T>)page).Slots;
-            for (var i = isFirst ? Math.Max(slots.Find(new SortKey(prefix)), ~slots.Find(new SortKey(prefix))) : 0;
-                i < slots.Count; i++)
+            var found = isFirst ? slots.Find(new SortKey(prefix)) : 0;
+            for (var i = found >= 0 ? found : ~found; i < slots.Count; i++)
             {
                 if (!slots.KeyAt(i).Text.StartsWith(prefix, StringComparison.Ordinal))
                     yield break;
@@ -119,9 +120,9 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
     {
         while (page is Branch<T> branch)
             page = branch.Slots.ValueAt(branch.SlotFor(key));
-        if (page is Leaf<T> leaf && leaf.Slots.Find(key) is >= 0 and var at)
+        if (page is Leaf<T> leaf && leaf.Slots.Find(key) is >= 0 and var index)
         {
-            value = leaf.Slots.ValueAt(at);
+            value = leaf.Slots.ValueAt(index);
             return true;
         }
         value = default;
@@ -139,13 +140,13 @@ public sealed class SortedMap<T> : IReadOnlyDictionary<string, T>
 
     private static IEnumerable<Leaf<T>> LeavesBelow(Page<T> root)
     {
-        var open = new Stack<Page<T>>();
-        open.Push(root);
-        while (open.TryPop(out var page))
+        var pending = new Stack<Page<T>>();
+        pending.Push(root);
+        while (pending.TryPop(out var page))
             if (page is Leaf<T> leaf)
                 yield return leaf;
             else if (page is Branch<T> branch)
                 for (var i = branch.Count - 1; i >= 0; i--)
-                    open.Push(branch.Slots.ValueAt(i));
+                    pending.Push(branch.Slots.ValueAt(i));
     }
 }

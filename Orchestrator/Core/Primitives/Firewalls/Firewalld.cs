@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Core.Primitives.Firewalls;
 
-/// <summary>Reads <c>firewall-cmd --list-all-zones</c>.</summary>
+/// <summary>Parses <c>firewall-cmd --list-all-zones</c>, and lists the commands that allow blocked traffic.</summary>
 internal sealed partial class Firewalld(ILookup<string, string> report) : ActiveFirewall(report)
 {
-    /// <summary>The links to the tasks and to the tunnel. firewalld ignores the daemon's rules in iptables.</summary>
+    /// <summary>The interfaces to the tasks and to the tunnel. firewalld ignores the daemon's iptables rules.</summary>
     private static readonly string[] Devices = ["sn0", "sn1"];
 
     private readonly string _defaultZone = report["default-zone"].FirstOrDefault("");
@@ -16,9 +16,12 @@ internal sealed partial class Firewalld(ILookup<string, string> report) : Active
 
     private protected override bool Allows(Inbound traffic)
     {
-        var zone = ZoneOf(traffic);
-        var zones = traffic.Source is null ? _zones.Where(one => one.Values("sources").Any()).Append(zone) : [zone];
-        return zones.Any(one => one.AcceptsAll || one.Ports.Any(traffic.IsTo) || one.Lines.Any(Accepts));
+        var ownZone = ZoneOf(traffic);
+        // Without a known source, every zone that is bound to sources may apply.
+        var zones = traffic.Source is null
+            ? _zones.Where(zone => zone.Values("sources").Any()).Append(ownZone)
+            : [ownZone];
+        return zones.Any(zone => zone.AcceptsAll || zone.Ports.Any(traffic.IsTo) || zone.Lines.Any(Accepts));
 
         bool Accepts(string line) => RichRule().Match(line) is { Success: true, Groups: var rule }
             && (!rule["source"].Success || traffic.IsFrom(rule["source"].Value))

@@ -52,8 +52,7 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
         await Respond.EmptyAsync(http);
     }
 
-    /// <summary>Client certificates stay valid, because they are recognized by digest and not by their issuer.
-    /// </summary>
+    /// <summary>Client certificates stay valid, because they are recognized by digest, not by issuer.</summary>
     private async Task RotateAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
@@ -69,17 +68,25 @@ internal sealed class AccessSettingsEndpoints(ApiContext context)
     }
 
     private static ImmutableArray<string>? Read(
-        string field, IReadOnlyList<string>? entries, Func<string, string> read) =>
-        entries is null ? null
-        : entries.Count > MaxEntries ? throw ApiException.Bad($"{field}: at most {MaxEntries} entries are allowed")
-        : [.. entries.Select(entry => read(entry ?? "")).Distinct()];
+        string field, IReadOnlyList<string>? entries, Func<string, string> read)
+    {
+        if (entries is null)
+            return null;
+        if (entries.Count > MaxEntries)
+            throw ApiException.Bad($"{field}: at most {MaxEntries} entries are allowed");
+        return entries.Select(entry => read(entry ?? "")).Distinct().ToImmutableArray();
+    }
 
-    private static string Address(string text) =>
-        Uri.TryCreate(text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}", UriKind.Absolute,
-            out var uri)
-        && uri is { Scheme: "tcp", PathAndQuery: "/", UserInfo: "", Fragment: "", Port: not 0 }
-        && uri.HostNameType is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6
-        && System.Text.Ascii.IsValid(uri.Host)
+    private static string Address(string text)
+    {
+        var url = text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}";
+        return Uri.TryCreate(url, UriKind.Absolute, out var uri) && IsHostAndPort(uri)
             ? $"{uri.Host}:{(uri.Port < 0 ? Defaults.ApiPort : uri.Port)}"
             : throw ApiException.Bad($"Addresses: '{text}' is not a valid address: expected HOST or HOST:PORT");
+    }
+
+    private static bool IsHostAndPort(Uri uri) =>
+        uri is { Scheme: "tcp", PathAndQuery: "/", UserInfo: "", Fragment: "", Port: not 0 }
+        && uri.HostNameType is UriHostNameType.Dns or UriHostNameType.IPv4 or UriHostNameType.IPv6
+        && System.Text.Ascii.IsValid(uri.Host);
 }

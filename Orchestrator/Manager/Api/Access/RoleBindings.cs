@@ -4,7 +4,7 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Parses role bindings, resolves them, and checks who may grant them.</summary>
+/// <summary>Parses and resolves role bindings, and checks that the caller is authorized to grant them.</summary>
 internal static class RoleBindings
 {
     public const int MaxCount = 100;
@@ -25,16 +25,16 @@ internal static class RoleBindings
     }
 
     /// <param name="texts"><c>ROLE</c>, <c>ROLE:NAMESPACE</c> or <c>ROLE:*</c></param>
-    /// <param name="space">for a role without a namespace, unless that role is cluster-wide by default</param>
-    public static ImmutableArray<RoleBinding> Parse(IEnumerable<string?>? texts, string space)
+    /// <param name="ns">for a role without a namespace, unless that role is cluster-wide by default</param>
+    public static ImmutableArray<RoleBinding> Parse(IEnumerable<string?>? texts, string ns)
     {
-        ImmutableArray<RoleBinding> bindings = [.. (texts ?? []).Select(text => Parse(text ?? "", space)).Distinct()];
+        ImmutableArray<RoleBinding> bindings = [.. (texts ?? []).Select(text => Parse(text ?? "", ns)).Distinct()];
         return bindings.Length <= MaxCount ? bindings : throw TooMany();
     }
 
     public static ApiException TooMany() => ApiException.Bad($"Roles: at most {MaxCount} role bindings are allowed");
 
-    /// <summary>Checks that the roles and namespaces exist, and that the caller holds all that they grant.</summary>
+    /// <summary>Checks that the roles and namespaces exist, and that the caller has all their permissions.</summary>
     /// <returns>changes that refuse the transaction if one of them is changed or removed meanwhile</returns>
     public static List<Change> RequireGrantable(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings)
     {
@@ -54,8 +54,8 @@ internal static class RoleBindings
         return required;
     }
 
-    /// <summary>Nobody grants, borrows or takes away more than they hold.</summary>
-    /// <param name="reason">says why the caller needs these permissions</param>
+    /// <summary>Prevents privilege escalation: a caller can grant, use or revoke only permissions it has.</summary>
+    /// <param name="reason">why the caller needs these permissions, for the error message</param>
     public static void RequireHeld(Caller caller, StateSnapshot state, IEnumerable<RoleBinding> bindings, string reason)
     {
         foreach (var grant in GrantsOf(state, bindings))
@@ -69,16 +69,13 @@ internal static class RoleBindings
             throw ApiException.Forbidden($"{caller.Lacks(missing, grant.Namespace)}: {reason}");
     }
 
-    private static RoleBinding Parse(string text, string space)
+    private static RoleBinding Parse(string text, string ns)
     {
         var parts = text.Split(':', 2);
-        var binding = new RoleBinding
-        {
-            Role = parts[0],
-            Namespace = parts is [_, var named] ? named : BuiltInRoles.IsClusterWide(text) ? Namespaces.All : space,
-        };
-        if (!Namespaces.IsValid(binding.Role)
-            || !(binding.Namespace == Namespaces.All || Namespaces.IsValid(binding.Namespace)))
+        var defaultScope = BuiltInRoles.IsClusterWide(text) ? Namespaces.All : ns;
+        var binding = new RoleBinding { Role = parts[0], Namespace = parts is [_, var named] ? named : defaultScope };
+        var hasValidScope = binding.Namespace == Namespaces.All || Namespaces.IsValid(binding.Namespace);
+        if (!Namespaces.IsValid(binding.Role) || !hasValidScope)
             throw ApiException.Bad($"'{text}' is not a valid role binding: expected ROLE, ROLE:NAMESPACE or ROLE:*");
         return binding is { Role: BuiltInRoles.AdminName, Namespace: not Namespaces.All }
             ? throw ApiException.Bad("the role admin controls the nodes, so it cannot be limited to a namespace: use "

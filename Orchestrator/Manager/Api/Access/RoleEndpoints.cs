@@ -27,19 +27,19 @@ internal sealed class RoleEndpoints(ApiContext context)
     {
         var state = context.RequireManager(http).State;
         IReadOnlyList<RoleDto> list =
-            [.. BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => Write(state, name))];
+            [.. BuiltInRoles.Names.Concat(state.All(StoredKinds.Roles).Keys).Select(name => ToDto(state, name))];
         return Respond.JsonAsync(http, list, AccessJson.Wire.IReadOnlyListRoleDto);
     }
 
     private Task InspectAsync(HttpContext http) => Respond.JsonAsync(
-        http, Write(context.RequireManager(http).State, http.RouteText("name")), AccessJson.Wire.RoleDto);
+        http, ToDto(context.RequireManager(http).State, http.RouteText("name")), AccessJson.Wire.RoleDto);
 
-    private static RoleDto Write(StateSnapshot state, string name) => new()
+    private static RoleDto ToDto(StateSnapshot state, string name) => new()
     {
         Name = name,
         BuiltIn = BuiltInRoles.Names.Contains(name),
         Permissions = RoleBindings.FindRole(state, name) is { } role
-            ? [.. role.Permissions.Select(one => one.ToString())]
+            ? [.. role.Permissions.Select(item => item.ToString())]
             : throw ApiException.Missing($"role {name} not found"),
     };
 
@@ -50,13 +50,14 @@ internal sealed class RoleEndpoints(ApiContext context)
         if (!Namespaces.IsValid(request.Name))
             throw ApiException.Bad($"Name: a role's name has {Namespaces.Rule}");
         var role = new CustomRole { Name = request.Name, Meta = ObjectMeta.New(manager.Time.GetUtcNow()) };
-        await manager.UntilAcceptedAsync(
-            state => RoleBindings.FindRole(state, role.Name) is not null
-                ? throw ApiException.Conflict($"role {role.Name} already exists")
-                : state.All(StoredKinds.Roles).Count >= MaxRoles
-                    ? throw ApiException.Conflict($"the limit of {MaxRoles} roles is reached")
-                    : [Change.Create(Changed(manager.Caller, state, role, request))],
-            http.RequestAborted);
+        await manager.UntilAcceptedAsync(state =>
+        {
+            if (RoleBindings.FindRole(state, role.Name) is not null)
+                throw ApiException.Conflict($"role {role.Name} already exists");
+            if (state.All(StoredKinds.Roles).Count >= MaxRoles)
+                throw ApiException.Conflict($"the limit of {MaxRoles} roles is reached");
+            return [Change.Create(WithChanges(manager.Caller, state, role, request))];
+        }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status201Created);
     }
 
@@ -67,7 +68,7 @@ internal sealed class RoleEndpoints(ApiContext context)
         if (request.Name.Length > 0 && request.Name != http.RouteText("name"))
             throw ApiException.Bad("Name: a role cannot be renamed");
         await manager.UntilAcceptedAsync(
-            state => [Change.Update(Changed(manager.Caller, state, Managed(http, state), request))],
+            state => [Change.Update(WithChanges(manager.Caller, state, FindEditable(http, state), request))],
             http.RequestAborted);
         await Respond.EmptyAsync(http);
     }
@@ -76,31 +77,31 @@ internal sealed class RoleEndpoints(ApiContext context)
     {
         await context.RequireManager(http).UntilAcceptedAsync(state =>
         {
-            var role = Managed(http, state);
+            var role = FindEditable(http, state);
             RemovalBlockers.RequireNone(state, Claim.OnRole(role.Name), $"role {role.Name}");
             return [Change.Delete(role)];
         }, http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private static CustomRole Managed(HttpContext http, StateSnapshot state)
+    private static CustomRole FindEditable(HttpContext http, StateSnapshot state)
     {
         var name = http.RouteText("name");
         var role = state.All(StoredKinds.Roles).GetValueOrDefault(name) ?? throw (BuiltInRoles.Names.Contains(name)
             ? ApiException.Bad($"role {name} is built in: copy it with swarmnet role create NAME --from {name}")
             : ApiException.Missing($"role {name} not found"));
-        return Held(Caller.Of(http), role);
+        return Authorize(Caller.Of(http), role);
     }
 
-    /// <summary>A role may be bound in any namespace, so its editor must hold its permissions in all of them.</summary>
-    private static CustomRole Held(Caller caller, CustomRole role)
+    /// <summary>A role may be bound in any namespace, so its editor must have its permissions in all of them.</summary>
+    private static CustomRole Authorize(Caller caller, CustomRole role)
     {
         RoleBindings.RequireHeld(
             caller, new Grant(RoleBindings.Resolve(role), Namespaces.All), $"it is part of the role {role.Name}");
         return role;
     }
 
-    private static CustomRole Changed(Caller caller, StateSnapshot state, CustomRole role, RoleRequestDto request)
+    private static CustomRole WithChanges(Caller caller, StateSnapshot state, CustomRole role, RoleRequestDto request)
     {
         var permissions = RoleBindings.Resolve(role).Permissions.ToHashSet();
         foreach (var name in request.From ?? [])
@@ -110,9 +111,9 @@ internal sealed class RoleEndpoints(ApiContext context)
         permissions.ExceptWith((request.Remove ?? []).SelectMany(PermissionRules.Parse));
         if (permissions.Count == 0)
             throw ApiException.Bad($"role {role.Name} would have no permission: allow one, such as read:service");
-        return Held(caller, role with
+        return Authorize(caller, role with
         {
-            Permissions = [.. PermissionCatalog.All.Where(permissions.Contains).Select(one => one.ToString())],
+            Permissions = [.. PermissionCatalog.All.Where(permissions.Contains).Select(item => item.ToString())],
         });
     }
 }

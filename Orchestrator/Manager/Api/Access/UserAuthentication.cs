@@ -20,11 +20,12 @@ internal static class UserAuthentication
     public static bool IsFromUser(this HttpContext http) => http.Features.Get<UserSession>() is not null;
 
     /// <returns>empty when the request has none</returns>
-    public static string BearerToken(HttpContext http) =>
-        http.Request.Headers.Authorization.ToString() is var text
-        && text.StartsWith(BearerScheme, StringComparison.OrdinalIgnoreCase)
-            ? text[BearerScheme.Length..].Trim()
-            : "";
+    public static string BearerToken(HttpContext http)
+    {
+        var header = http.Request.Headers.Authorization.ToString();
+        var isBearer = header.StartsWith(BearerScheme, StringComparison.OrdinalIgnoreCase);
+        return isBearer ? header[BearerScheme.Length..].Trim() : "";
+    }
 
     /// <summary>A token takes precedence over a certificate.</summary>
     /// <returns><see cref="Caller.Anonymous"/> after a failure, which <see cref="RejectAsync"/> then reports</returns>
@@ -35,16 +36,18 @@ internal static class UserAuthentication
         {
             var manager = api.Manager ?? throw ApiException.Unavailable(
                 "this node is not an active manager: connect to a manager", ErrorCodes.NotManager);
-            var check = token.Length > 0 ? await CheckOfAsync(manager, token, http.RequestAborted)
-                : certificate is not null ? UserCredentials.CheckOf(CredentialDigest.Of(certificate))
-                : null;
+            CredentialCheck? check = null;
+            if (token.Length > 0)
+                check = await CheckOfAsync(manager, token, http.RequestAborted);
+            else if (certificate is not null)
+                check = UserCredentials.CheckOf(CredentialDigest.Of(certificate));
             if (check?.Invoke(manager.Store.Current, manager.Time.GetUtcNow()) is null)
                 api.FailedLogins.Charge(http, manager.Time);
             if (check is null)
                 throw Unauthenticated(token.Length > 0
                     ? "the token is not valid"
                     : "authentication is required: use a client certificate or a bearer token");
-            // A manager that lags or is cut off would miss a revocation, or a credential that was just issued.
+            // A read barrier: a lagging or partitioned manager would miss a revocation or a new credential.
             await FreshnessGate.ConfirmAsync(manager, http.RequestAborted);
             var state = manager.Store.Current;
             var principal = check(state, manager.Time.GetUtcNow()) ?? throw Unauthenticated(
@@ -59,7 +62,7 @@ internal static class UserAuthentication
         }
     }
 
-    /// <summary>Counts a failed login of another kind. Above the limit, <see cref="RejectAsync"/> says so.</summary>
+    /// <summary>Counts a failed login of another kind. <see cref="RejectAsync"/> reports an exceeded limit.</summary>
     public static void CountFailure(HttpContext http, ApiContext api)
     {
         try

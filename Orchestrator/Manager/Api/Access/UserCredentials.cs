@@ -16,13 +16,17 @@ internal static class UserCredentials
     private static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(3650);
 
     public static CredentialCheck CheckOf(string digest) => (state, now) =>
-        state.Claims.TryGetValue(Claim.Credential(digest), out var id) && state.All(StoredKinds.Users)[id] is var user
-        && user.Credentials.First(one => one.Digest == digest) is var credential && credential.ExpiresAt > now
-            ? new Principal(user.Name, user.Bindings, credential.ExpiresAt)
-            {
-                Namespace = credential.Namespace.Length > 0 ? credential.Namespace : null,
-            }
-            : null;
+    {
+        // A claim is a unique key in the store. This one maps a credential's digest to its user.
+        if (!state.Claims.TryGetValue(Claim.Credential(digest), out var id))
+            return null;
+        var user = state.All(StoredKinds.Users)[id];
+        var credential = user.Credentials.First(stored => stored.Digest == digest);
+        if (credential.ExpiresAt <= now)
+            return null;
+        var ns = credential.Namespace.Length > 0 ? credential.Namespace : null;
+        return new Principal(user.Name, user.Bindings, credential.ExpiresAt) { Namespace = ns };
+    };
 
     /// <param name="secrets">receives the token, or the certificate and its key</param>
     public static UserCredential Issue(
@@ -37,8 +41,8 @@ internal static class UserCredentials
         };
         if (request.Seconds < 0 || request.Seconds > MaxLifetime.TotalSeconds)
             throw ApiException.Bad($"Seconds: the lifetime must be from 1 second to {MaxLifetime.TotalDays:0} days");
-        var expiresAt = now + (request.Seconds > 0 ? TimeSpan.FromSeconds(request.Seconds)
-            : kind == CredentialKind.Token ? TokenLifetime : CertificateLifetime);
+        var defaultLifetime = kind == CredentialKind.Token ? TokenLifetime : CertificateLifetime;
+        var expiresAt = now + (request.Seconds > 0 ? TimeSpan.FromSeconds(request.Seconds) : defaultLifetime);
         string digest;
         if (kind == CredentialKind.Token)
         {

@@ -11,7 +11,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Audit;
 
-/// <summary>Searches the audit logs of all managers, or of one node. Without a quorum it still reads its own.</summary>
+/// <summary>Searches the audit logs of all managers, or of one node. The local log needs no quorum.</summary>
 internal sealed class AuditEndpoint(ApiContext context)
 {
     private static readonly Permission Read = new(Verb.Read, "audit");
@@ -27,12 +27,7 @@ internal sealed class AuditEndpoint(ApiContext context)
 
     private async Task SearchAsync(HttpContext http)
     {
-        var query = QueryOf(http);
-        // An earlier namespace of this name belonged to another team.
-        if (!Caller.Of(http).Has(Read, Namespaces.All) && query.Namespace != Namespaces.Default
-            && context.Manager?.Store.Current.All(StoredKinds.Namespaces).GetValueOrDefault(query.Namespace) is { } row
-            && !(query.Since > row.Meta.CreatedAt))
-            query = query with { Since = row.Meta.CreatedAt };
+        var query = LimitToNamespaceLifetime(QueryOf(http), Caller.Of(http));
         var (self, named) = (context.Node.Status.NodeId, http.Argument("node"));
         var manager = named.Length > 0 ? context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)
             : context.Manager;
@@ -40,7 +35,7 @@ internal sealed class AuditEndpoint(ApiContext context)
             ? [Lookups.Node(manager!.Store.Current, named)]
             : [.. manager?.Store.Current.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager) ?? []];
         List<Task<AuditResultDto>> searches =
-            [.. nodes.Where(node => node.Id != self).Select(node => AskAsync(manager!, node, query, http))];
+            [.. nodes.Where(node => node.Id != self).Select(node => SearchNodeAsync(manager!, node, query, http))];
         if (context.Audit is { } own && (named.Length == 0 || nodes[0].Id == self))
             searches.Add(ReadOwnAsync());
         var parts = await Task.WhenAll(searches);
@@ -51,7 +46,16 @@ internal sealed class AuditEndpoint(ApiContext context)
         }, AccessJson.Wire.AuditResultDto);
 
         async Task<AuditResultDto> ReadOwnAsync() =>
-            Write(context.Node.Engine.Hostname, await own.SearchAsync(query, http.RequestAborted));
+            ToDto(context.Node.Engine.Hostname, await own.SearchAsync(query, http.RequestAborted));
+    }
+
+    /// <summary>Hides the entries of an earlier namespace with the same name, which belonged to another team.</summary>
+    private AuditStreamRequest LimitToNamespaceLifetime(AuditStreamRequest query, Caller caller)
+    {
+        if (caller.Has(Read, Namespaces.All) || query.Namespace == Namespaces.Default)
+            return query;
+        var row = context.Manager?.Store.Current.All(StoredKinds.Namespaces).GetValueOrDefault(query.Namespace);
+        return row is null || query.Since > row.Meta.CreatedAt ? query : query with { Since = row.Meta.CreatedAt };
     }
 
     private static AuditStreamRequest QueryOf(HttpContext http)
@@ -75,19 +79,19 @@ internal sealed class AuditEndpoint(ApiContext context)
         return limit is { } count ? query with { Limit = (int)count } : query;
     }
 
-    private static async Task<AuditResultDto> AskAsync(
+    private static async Task<AuditResultDto> SearchNodeAsync(
         ManagerContext manager, Node node, AuditStreamRequest query, HttpContext http)
     {
         using var timeout = new CancellationTokenSource(Timeout, manager.Time);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         try
         {
-            await using var stream = await manager.Streams.OpenAsync(node.Id, query, life.Token);
+            await using var stream = await manager.Streams.OpenAsync(node.Id, query, linked.Token);
             List<AuditEntry> entries = [];
             while (entries.Count < query.Limit
-                && await FrameStream.ReadFrameAsync<AuditEntry>(stream, FrameLimits.Stats, life.Token) is { } entry)
+                && await FrameStream.ReadFrameAsync<AuditEntry>(stream, FrameLimits.Stats, linked.Token) is { } entry)
                 entries.Add(entry);
-            return Write(node.Description.Hostname, entries);
+            return ToDto(node.Description.Hostname, entries);
         }
         catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
             || (e is OperationCanceledException && timeout.IsCancellationRequested))
@@ -97,7 +101,7 @@ internal sealed class AuditEndpoint(ApiContext context)
         }
     }
 
-    private static AuditResultDto Write(string node, IEnumerable<AuditEntry> entries) => new()
+    private static AuditResultDto ToDto(string node, IEnumerable<AuditEntry> entries) => new()
     {
         Entries =
         [

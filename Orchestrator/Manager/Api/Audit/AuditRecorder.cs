@@ -28,7 +28,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
     /// <summary>A power of two. Callers share buckets, which bounds the memory.</summary>
     private const int Buckets = 1024;
 
-    /// <summary>By caller, for requests that changed nothing: they must not push other entries out.</summary>
+    /// <summary>Rate limits by caller for failed requests, whose entries must not evict other entries.</summary>
     private readonly ConcurrentDictionary<int, TokenBucket> _failures = new();
 
     public static string ClientOf(HttpContext http)
@@ -74,9 +74,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             return;
         var isFailure = result is AuditEntry.Denied or AuditEntry.Failed
             || (result == AuditEntry.Aborted && target is { Name: null, HasProposed: false });
-        if (isFailure && !_failures.GetOrAdd(
-            caller.Name.GetHashCode(StringComparison.Ordinal) & (Buckets - 1),
-            _ => new TokenBucket(burst: 500, perSecond: 1, api.Time)).TryTake())
+        if (isFailure && !FailureBucketOf(caller).TryTake())
         {
             log.CountDropped();
             return;
@@ -89,8 +87,7 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
             Time = api.Time.GetUtcNow(),
             User = caller.Name,
             From = ClientOf(http),
-            Namespace = !isAnonymous && permission is not null && caller.HasRoleIn(caller.Namespace)
-                && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission)) ? caller.Namespace : "",
+            Namespace = !isAnonymous && IsInCallersNamespace(caller, permission) ? caller.Namespace : "",
             Action = permission?.ToString() ?? "",
             Target = Clean(target.Name ?? target.Changed ?? (hidesPath ? "" : RequestedName(http, target))),
             Request = Clean($"{http.Request.Method} {path}"),
@@ -107,13 +104,21 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         log.Append(entry);
     }
 
+    private TokenBucket FailureBucketOf(Caller caller) => _failures.GetOrAdd(
+        caller.Name.GetHashCode(StringComparison.Ordinal) & (Buckets - 1),
+        _ => new TokenBucket(burst: 500, perSecond: 1, api.Time));
+
+    private bool IsInCallersNamespace(Caller caller, Permission? permission) =>
+        permission is not null && caller.HasRoleIn(caller.Namespace)
+        && (hasSecretPaths || PermissionCatalog.IsNamespaced(permission));
+
     private static bool IsSession(HttpContext http, int status) =>
         status == 101 || (status == 200 && HttpMethods.IsConnect(http.Request.Method));
 
     private string ResultOf(HttpContext http, AuditTarget target, int status, bool isAnonymous)
     {
-        if (status is 401 or 403 || target.IsDenied
-            || (isAnonymous && status >= 400 && (status == 429 || hasSecretPaths)))
+        var isFailedLogin = isAnonymous && status >= 400 && (status == 429 || hasSecretPaths);
+        if (status is 401 or 403 || target.IsDenied || isFailedLogin)
             return AuditEntry.Denied;
         if (IsSession(http, status))
             return AuditEntry.Started;
@@ -155,11 +160,14 @@ internal sealed class AuditRecorder(RequestDelegate next, ApiContext api, bool h
         ? text
         : string.Concat(text.Take(MaxText).Select(c => c is >= ' ' and <= '~' ? c : '?'));
 
-    private static string PeerOf(HttpContext http) =>
-        http.Connection.RemoteIpAddress is { } address ? ClientAddress.Plain(address).ToString()
-        : RawConnection.KindOf(http) != ApiSocketKind.Own ? "task socket"
-        : UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}"
-        : "socket";
+    private static string PeerOf(HttpContext http)
+    {
+        if (http.Connection.RemoteIpAddress is { } address)
+            return ClientAddress.Plain(address).ToString();
+        if (RawConnection.KindOf(http) != ApiSocketKind.Own)
+            return "task socket";
+        return UserIdOf(http.Features.Get<IConnectionSocketFeature>()?.Socket) is { } id ? $"uid {id}" : "socket";
+    }
 
     private static uint? UserIdOf(Socket? socket)
     {

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Leader.Autoscaling;
 
 namespace Orchestrator.Manager.Api.Autoscaling;
 
-/// <summary>The stored decisions, and the metrics as any manager can read them now.</summary>
+/// <summary>Explains a service's autoscaling: the stored decisions and the current metrics, on any manager.</summary>
 internal static class AutoscalingExplanation
 {
     /// <returns>null unless the service is autoscaled</returns>
@@ -36,11 +36,7 @@ internal static class AutoscalingExplanation
             Replicas = current,
             Metrics = [.. metrics.Select(Write)],
             Prediction = prediction,
-            Note = state.IsIdle(service) ? IdleNote(state, service)
-                : metrics.Length == 0 ? null
-                : prediction?.Replicas is { } floor && floor > metrics.Max(metric => metric.Replicas)
-                    ? $"the forecast needs {floor}"
-                : NoteOf(state, service, policy, metrics),
+            Note = NoteOf(state, service, policy, metrics, prediction),
             Decisions = [.. (state.AutoscalerOf(service.Id)?.Decisions ?? []).Select(Write)],
         };
     }
@@ -50,25 +46,45 @@ internal static class AutoscalingExplanation
             ? "idle: the next request starts a task"
             : "idle, and the namespace's quota allows no task for the next request";
 
-    private static string? NoteOf(StateSnapshot state, Service service, AutoscalePolicy policy, MetricVerdict[] metrics)
+    /// <summary>Why the replica count differs from the one that the metrics recommend; null without a reason.</summary>
+    private static string? NoteOf(
+        StateSnapshot state, Service service, AutoscalePolicy policy, MetricVerdict[] metrics, PredictionDto? forecast)
     {
-        var (current, desired) = ((int)state.ReplicasOf(service), metrics.Max(metric => metric.Replicas));
+        if (state.IsIdle(service))
+            return IdleNote(state, service);
+        if (metrics.Length == 0)
+            return null;
+        var desired = metrics.Max(metric => metric.Replicas);
+        if (forecast?.Replicas is { } floor && floor > desired)
+            return $"the forecast needs {floor}";
+        var current = (int)state.ReplicasOf(service);
         if (desired > current)
-            return current == policy.Max ? "the maximum is reached"
-                : QuotaHeadroom.MaxReplicas(state, service) <= current ? "the namespace's quota allows no more tasks"
-                : Waiting("up", policy.Up);
-        return current <= Math.Max(policy.Min, 1) ? null
-            : metrics.Any(metric => metric.Problem.Length > 0) ? "no scaling down while data is missing"
-            : desired == current ? null
-            : service.UpdateStatus is { IsUnderWay: true } ? "no scaling down during an update"
-            : Waiting("down", policy.Down);
+            return current == policy.Max ? "the maximum is reached" : ScaleUpNote(state, service, policy, current);
+        if (current <= Math.Max(policy.Min, 1))
+            return null;
+        if (metrics.Any(metric => metric.Problem.Length > 0))
+            return "no scaling down while data is missing";
+        if (desired == current)
+            return null;
+        return service.UpdateStatus is { IsUnderWay: true }
+            ? "no scaling down during an update"
+            : DelayNote("down", policy.Down);
     }
 
-    private static string Waiting(string direction, ScalingRules rules) =>
-        rules.Select == RateSelection.Disabled ? $"scaling {direction} is disabled"
-        : rules.Window == TimeSpan.Zero ? $"scaling {direction} follows as the {direction}-rate allows"
-        : $"scaling {direction} follows once that has been needed for "
+    private static string ScaleUpNote(StateSnapshot state, Service service, AutoscalePolicy policy, int current) =>
+        QuotaHeadroom.MaxReplicas(state, service) <= current
+            ? "the namespace's quota allows no more tasks"
+            : DelayNote("up", policy.Up);
+
+    private static string DelayNote(string direction, ScalingRules rules)
+    {
+        if (rules.Select == RateSelection.Disabled)
+            return $"scaling {direction} is disabled";
+        if (rules.Window == TimeSpan.Zero)
+            return $"scaling {direction} follows as the {direction}-rate allows";
+        return $"scaling {direction} follows once that has been needed for "
             + $"{DurationSyntax.Format(Wire.Nanoseconds(rules.Window))} ({direction}-window)";
+    }
 
     private static AutoscalingMetricDto Write(MetricVerdict metric) => new()
     {

@@ -28,7 +28,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
         routes.MapPost($"{Volumes}/{{name}}/restore", RestoreAsync).Requires(Verb.Update, Kind);
-        // Not a parameter of the runs, which an older manager would ignore.
+        // A separate route, because an older manager would ignore a parameter of the runs route.
         routes.MapPost($"{Volumes}/{{name}}/accept", http => StartAsync(http, acceptsData: true))
             .Requires(Verb.Create, Kind);
         Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
@@ -153,6 +153,7 @@ internal sealed class BackupEndpoints(ApiContext context)
         await RespondAsync(http, latest, [run], RestoreRequest.WarningsOf(latest, run));
     }
 
+    /// <summary>Runs restic on a node, with the policy's repository or with the one in the request.</summary>
     private async Task ListSnapshotsAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
@@ -161,18 +162,16 @@ internal sealed class BackupEndpoints(ApiContext context)
         if (name.Length > 0 && (query.Repository is not null || query.Node is not null))
             manager.Require(new(Verb.Create, Kind), "the request decides where the repository's secrets are sent");
         var writes = new BackupWrites(manager, state, name);
-        var (space, repository) = query.Repository is null
-            ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
-            : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
+        var (ns, repository) = RepositoryOf(query, writes, manager);
         if (name.Length > 0)
-            BackupRequests.VolumeName(space, name);
+            BackupRequests.VolumeName(ns, name);
         var node = query.Node is { Length: > 0 } given
             ? Lookups.Node(state, given)
-            : DefaultNode(state, space, name, repository);
+            : DefaultNode(state, ns, name, repository);
         var request = new ResticStreamRequest
         {
-            Operation = ResticOperation.List, Access = RepositorySecrets.Resolve(state, space, repository),
-            Host = SnapshotNames.HostOf(space, name), StallLimit = StepPlan.ListStallLimit,
+            Operation = ResticOperation.List, Access = RepositorySecrets.Resolve(state, ns, repository),
+            Host = SnapshotNames.HostOf(ns, name), StallLimit = StepPlan.ListStallLimit,
         };
         try
         {
@@ -180,10 +179,10 @@ internal sealed class BackupEndpoints(ApiContext context)
                 throw ApiException.Unavailable("too many snapshot listings are in progress: try again");
             var result = await new ResticExchange(manager.Streams, manager.Time)
                 .TryAsync(node.Id, request, http.RequestAborted);
-            var lineage = new VolumeLineage(state, new BackupCatalog(state), space, name, result.Snapshots);
+            var lineage = new VolumeLineage(state, new BackupCatalog(state), ns, name, result.Snapshots);
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
-                ? [.. result.Snapshots.Select(one => BackupMapper.Write(one, owners, lineage))]
+                ? [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))]
                 : throw ApiException.Conflict(
                     $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
@@ -194,15 +193,21 @@ internal sealed class BackupEndpoints(ApiContext context)
         }
     }
 
+    /// <returns>the repository, and the namespace of its secrets</returns>
+    private static (string Namespace, BackupRepository Repository) RepositoryOf(
+        SnapshotQueryDto query, BackupWrites writes, ManagerContext manager) => query.Repository is null
+        ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
+        : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
+
     /// <summary>The volume's node, or else this manager, which knows the secrets anyway.</summary>
-    private Node DefaultNode(StateSnapshot state, string space, string name, BackupRepository repository)
+    private Node DefaultNode(StateSnapshot state, string ns, string name, BackupRepository repository)
     {
-        var copies = BackupCatalog.ActiveCopies(state, space, name);
+        var copies = BackupCatalog.ActiveCopies(state, ns, name);
         if (BackupPolicy.IsTemplate(name))
         {
-            if (MemberRun.FolderNode(state, space, name, repository) is { } last)
+            if (MemberRun.FolderNode(state, ns, name, repository) is { } last)
                 return state.Node(last)!;
-            copies = [.. BackupCatalog.CopiesMatching(state, space, name)];
+            copies = [.. BackupCatalog.CopiesMatching(state, ns, name)];
         }
         return copies.Select(copy => state.Node(copy.NodeId)).FirstOrDefault(node => node is { IsReady: true })
             ?? (context.Node.Status.NodeId is { } self ? state.Node(self) : null)

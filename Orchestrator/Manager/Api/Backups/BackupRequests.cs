@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Validates requests. Pure. Every method throws <see cref="ApiException"/> for an invalid value.</summary>
+/// <summary>Validates backup requests. Pure. An invalid value throws an <see cref="ApiException"/>.</summary>
 internal static partial class BackupRequests
 {
     public const int MaxNameLength = 255;
@@ -19,15 +19,15 @@ internal static partial class BackupRequests
     private const int MaxCertificatesLength = 32 * 1024;
     private const int MaxKept = 100_000;
 
-    /// <returns>the plain name, or the normalized slot template</returns>
-    public static string VolumeName(string space, string name)
+    /// <returns>the volume's name, or the normalized slot template</returns>
+    public static string VolumeName(string ns, string name)
     {
         name = SlotTemplates.Normalize(name);
         var parts = name.Split(BackupPolicy.SlotTemplate, 2);
         if (name.Length > MaxNameLength || !Name().IsMatch(string.Join('1', parts)))
             throw ApiException.Bad("invalid volume name: expected letters, digits, '_', '.' and '-'"
                 + $", with {BackupPolicy.SlotTemplate} at most once");
-        return EngineNames.ProblemOf(space, name) is { } problem ? throw ApiException.Bad(problem) : name;
+        return EngineNames.ProblemOf(ns, name) is { } problem ? throw ApiException.Bad(problem) : name;
     }
 
     public static BackupRepository Repository(BackupRepositoryDto? dto)
@@ -44,9 +44,9 @@ internal static partial class BackupRequests
             Region = dto.Region ?? "",
             CaCertificates = Certificates(dto.CaCertificates ?? ""),
         };
-        string[] ofS3 =
+        string[] s3Settings =
             [repository.AccessKeySecret, repository.SecretKeySecret, repository.Region, repository.CaCertificates];
-        if (repository.IsFolder && ofS3.Any(value => value.Length > 0))
+        if (repository.IsFolder && s3Settings.Any(value => value.Length > 0))
             throw ApiException.Bad("access keys, a region and CA certificates apply only to an S3 repository");
         // Without keys, restic would try the node's own cloud identity.
         if (repository.Secrets().Contains(""))
@@ -59,7 +59,6 @@ internal static partial class BackupRequests
 
     public static BackupSettings Settings(BackupPolicyDto dto, string volume)
     {
-        var isCluster = volume.Length == 0;
         var command = Command(dto.Command);
         var consistency = dto.Consistency switch
         {
@@ -69,19 +68,7 @@ internal static partial class BackupRequests
             "live" => BackupConsistency.Live,
             _ => throw ApiException.Bad("invalid consistency: expected stop, command or live"),
         };
-        if (isCluster && (dto.Consistency is not null || !command.IsEmpty || dto.MaxDowntime is not null))
-            throw ApiException.Bad("a consistency, a command and a downtime limit apply only to volumes");
-        if (!isCluster && dto.Passphrase is not null)
-            throw ApiException.Bad("a passphrase applies only to the cluster state");
-        if (command.IsEmpty == (consistency == BackupConsistency.Command))
-            throw ApiException.Bad("a dump command (--command) and the consistency 'command' require each other");
-        if (command.IsEmpty && dto.RestoreCommand is [_, ..])
-            throw ApiException.Bad("a restore command (--restore-command) requires a dump command (--command)");
-        if (dto.Members is not (null or "all" or "one"))
-            throw ApiException.Bad("invalid members: expected all or one");
-        if (dto.Members == "one" && (command.IsEmpty || !BackupPolicy.IsTemplate(volume)))
-            throw ApiException.Bad("a backup of one member (--members one) requires a dump command (--command), and "
-                + $"a volume name with {BackupPolicy.SlotTemplate}");
+        CheckCombinations(dto, volume, hasCommand: !command.IsEmpty, consistency);
         var downtime = dto.MaxDowntime is { } limit ? TimeSpan.FromTicks(limit / 100) : BackupSettings.DefaultDowntime;
         if (dto.MaxDowntime is not null && consistency != BackupConsistency.Stop)
             throw ApiException.Bad("a downtime limit (--max-downtime) applies only to the consistency 'stop'");
@@ -124,10 +111,10 @@ internal static partial class BackupRequests
     public static ImmutableArray<string> Command(IReadOnlyList<string>? words)
     {
         ImmutableArray<string> command = [.. words ?? []];
-        if (command is ["", ..] || command.Any(word => word is null))
+        if (command is ["", ..] || command.Any(argument => argument is null))
             throw ApiException.Bad("the command has no program, or an argument is null");
         Texts.NoZero("the command", command);
-        return command.Sum(word => word.Length + 1) <= MaxCommandLength
+        return command.Sum(argument => argument.Length + 1) <= MaxCommandLength
             ? command
             : throw ApiException.Bad($"the command is longer than {MaxCommandLength} characters");
     }
@@ -138,6 +125,26 @@ internal static partial class BackupRequests
         { Length: >= 4 and <= 64 } when id.All(char.IsAsciiHexDigitLower) => id,
         _ => throw ApiException.Bad("invalid snapshot: expected 'latest', or at least 4 hexadecimal digits of its ID"),
     };
+
+    /// <param name="volume">empty for the cluster state</param>
+    private static void CheckCombinations(
+        BackupPolicyDto dto, string volume, bool hasCommand, BackupConsistency consistency)
+    {
+        var isCluster = volume.Length == 0;
+        if (isCluster && (dto.Consistency is not null || hasCommand || dto.MaxDowntime is not null))
+            throw ApiException.Bad("a consistency, a command and a downtime limit apply only to volumes");
+        if (!isCluster && dto.Passphrase is not null)
+            throw ApiException.Bad("a passphrase applies only to the cluster state");
+        if (hasCommand != (consistency == BackupConsistency.Command))
+            throw ApiException.Bad("a dump command (--command) and the consistency 'command' require each other");
+        if (!hasCommand && dto.RestoreCommand is [_, ..])
+            throw ApiException.Bad("a restore command (--restore-command) requires a dump command (--command)");
+        if (dto.Members is not (null or "all" or "one"))
+            throw ApiException.Bad("invalid members: expected all or one");
+        if (dto.Members == "one" && (!hasCommand || !BackupPolicy.IsTemplate(volume)))
+            throw ApiException.Bad("a backup of one member (--members one) requires a dump command (--command), and "
+                + $"a volume name with {BackupPolicy.SlotTemplate}");
+    }
 
     /// <summary>The value is never quoted, because a URL may contain a password.</summary>
     private static string Location(string text)

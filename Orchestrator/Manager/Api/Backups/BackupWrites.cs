@@ -12,8 +12,8 @@ using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Decides the changes of requests about backups. One instance for each decision.</summary>
-/// <param name="name">a plain name or a template; empty for the cluster state</param>
+/// <summary>Builds the store changes for backup requests. Each attempt to propose them uses a new instance.</summary>
+/// <param name="name">a volume name or a slot template; empty for the cluster state</param>
 internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, string name)
 {
     /// <summary>In each namespace.</summary>
@@ -21,37 +21,37 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
 
     private readonly BackupCatalog _catalog = new(state);
     private readonly DateTimeOffset _now = manager.Time.GetUtcNow();
-    private readonly string _space = manager.Namespace;
+    private readonly string _ns = manager.Namespace;
 
-    private BackupPolicy? Own =>
-        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_space, name));
+    private BackupPolicy? Stored =>
+        state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(_ns, name));
 
-    private string SavedAs => field ??= _catalog.SavedAs(_space, name);
+    private string SavedAs => field ??= _catalog.SavedAs(_ns, name);
 
-    /// <summary>Of the volume, or of all volumes that the template matches. Oldest first.</summary>
+    /// <summary>The runs of the volume, or of all volumes that the template matches. Oldest first.</summary>
     public IEnumerable<BackupRun> Runs => _catalog.Runs.SelectMany(runs => runs)
         .Where(run => run.Volume == SavedAs || SlotTemplates.Matches(name, run.Volume))
         .OrderBy(run => run.Meta.CreatedAt);
 
-    public BackupPolicy Policy => _catalog.PolicyOf(_space, name) ?? throw ApiException.Missing(
+    public BackupPolicy Policy => _catalog.PolicyOf(_ns, name) ?? throw ApiException.Missing(
         $"{BackupCatalog.Describe("", name)} has no backup policy: give a repository and its password with "
         + "--repository and --password-secret");
 
-    /// <summary>A repository that the caller supplies.</summary>
+    /// <summary>Authorizes a repository that the caller supplies, and checks that its secrets exist.</summary>
     public BackupRepository Admit(BackupRepository repository)
     {
         if (repository.IsFolder)
             manager.Require(new(Verb.Use, HostNeeds.Mount), "a repository in a folder is accessed as root on the node");
         manager.Require(new(Verb.Create, "service"), "naming a secret can reveal it to the repository's server");
-        RepositorySecrets.Resolve(state, _space, repository);
+        RepositorySecrets.Resolve(state, _ns, repository);
         return repository;
     }
 
     public IEnumerable<Change> SetPolicy(BackupPolicyDto dto)
     {
         if (name.Length > 0)
-            BackupRequests.VolumeName(_space, name);
-        var old = Own;
+            BackupRequests.VolumeName(_ns, name);
+        var old = Stored;
         var settings = BackupRequests.Settings(WithKeptSettings(dto), name);
         if (settings is { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false })
             ClusterLevel.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
@@ -59,17 +59,13 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
         Admit(settings.Repository);
-        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_space}/").Count() >= MaxPolicies)
-            throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
-        if (old is not null && old.Namespace != _space)
-            throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
-                + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
+        RequireNoConflict(old);
         var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
         var policy = new BackupPolicy
         {
             Volume = name,
             Meta = old?.Meta.Touched(_now) ?? ObjectMeta.New(_now),
-            Namespace = _space,
+            Namespace = _ns,
             Settings = settings with { CommandAccess = settings.Command.IsEmpty ? [] : AdmitCommands(dto, settings) },
             Stack = stack,
             IsAdopted = old is not null && (old.IsAdopted || old.Stack != stack),
@@ -84,7 +80,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         return
         [
             old is null ? Change.Create(policy) : Change.Update(policy),
-            .. settings.Repository.Secrets().Select(secret => state.In(_space).SecretNamed(secret)!)
+            .. settings.Repository.Secrets().Select(secret => state.In(_ns).SecretNamed(secret)!)
                 .DistinctBy(secret => secret.Id).Select(Change.Require),
         ];
     }
@@ -92,7 +88,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <summary>Also cancels its backups and deletes its history. The snapshots stay.</summary>
     public IEnumerable<Change> RemovePolicy()
     {
-        var policy = Own ?? throw ApiException.Missing(_catalog.PolicyOf(_space, name) is { } template
+        var policy = Stored ?? throw ApiException.Missing(_catalog.PolicyOf(_ns, name) is { } template
             ? $"volume {name} is covered by the policy of {template.Volume}: remove that one"
             : $"{BackupCatalog.Describe("", name)} has no backup policy");
         return _catalog.Remove(policy);
@@ -105,28 +101,40 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             ClusterLevel.Require(manager, Formats.DataSafety, "backups with --accept");
         var policy = Policy;
         var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == SavedAs).ToArray();
-        return volumes.Length == 0 ? throw VolumeView.NotFound(name) :
-        [
-            .. volumes.Select(volume => _catalog.BackupsOf(policy.Namespace, volume)
-                .FirstOrDefault(run => run is { IsManual: true, Error.Length: 0, Phase: < BackupPhase.Saving }
-                    && (run.AcceptsData || !acceptsData))
-                ?? BackupScheduler.NewRun(policy, volume, manager.Ids.Next(), _now)
-                    with { IsManual = true, AcceptsData = acceptsData }),
-        ];
+        if (volumes.Length == 0)
+            throw VolumeView.NotFound(name);
+        return [.. volumes.Select(volume => PendingRun(volume) ?? NewRun(volume))];
+
+        BackupRun? PendingRun(string volume) => _catalog.BackupsOf(policy.Namespace, volume).FirstOrDefault(run =>
+            run is { IsManual: true, Error.Length: 0, Phase: < BackupPhase.Saving }
+            && (run.AcceptsData || !acceptsData));
+
+        BackupRun NewRun(string volume) => BackupScheduler.NewRun(policy, volume, manager.Ids.Next(), _now)
+            with { IsManual = true, AcceptsData = acceptsData };
     }
 
     public IEnumerable<Change> Cancel()
     {
-        var open = Runs.Where(run => !run.IsOver).ToArray();
-        return open.Length > 0
-            ? open.Where(run => run.Error.Length == 0).Select(
+        var unfinished = Runs.Where(run => !run.IsOver).ToArray();
+        return unfinished.Length > 0
+            ? unfinished.Where(run => run.Error.Length == 0).Select(
                 run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Level >= Formats.Version05 }))
             : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
     }
 
+    private void RequireNoConflict(BackupPolicy? old)
+    {
+        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPolicies)
+            throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
+        if (old is not null && old.Namespace != _ns)
+            throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
+                + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
+    }
+
+    /// <summary>For a dump policy, the stored commands and members apply where the request omits them.</summary>
     private BackupPolicyDto WithKeptSettings(BackupPolicyDto dto)
     {
-        if (Own?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
+        if (Stored?.Settings is not { } stored || dto is not ({ Consistency: "command" } or { Command: [_, ..] }))
             return dto;
         return dto with
         {
@@ -139,11 +147,11 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
     /// <returns>the access that the authors of both commands have</returns>
     private ImmutableArray<string> AdmitCommands(BackupPolicyDto dto, BackupSettings settings)
     {
-        // Also for a kept command, because the editor decides where its output goes.
+        // An unchanged command is authorized too, because the caller decides where its output goes.
         var access = CommandAuthorization.Authorize(manager, state, name);
         if (dto.Command is not null && (dto.RestoreCommand is not null || settings.RestoreCommand.IsEmpty))
             return access;
-        var kept = Own!.Settings.CommandAccess;
+        var kept = Stored!.Settings.CommandAccess;
         if (dto is { Command: null, RestoreCommand: null or [] } || access.Contains(BackupSettings.AnyAccess))
             return kept;
         return kept.Contains(BackupSettings.AnyAccess) ? access : [.. kept.Intersect(access)];
@@ -155,9 +163,9 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         Texts.Plain("the stack", stack);
         if (name.Length == 0 || stack.Length > BackupRequests.MaxNameLength)
             throw ApiException.Bad("invalid stack: expected the name of a stack, in the policy of a volume");
-        if (Own is { Stack.Length: > 0 } old && old.Stack != stack)
+        if (Stored is { Stack.Length: > 0 } old && old.Stack != stack)
             throw ApiException.Conflict($"the policy belongs to stack {old.Stack}: declare it in one stack only, or "
-                + $"first remove it with swarmnet volume backup --rm {BackupCatalog.Arguments(_space, name)}");
+                + $"first remove it with swarmnet volume backup --rm {BackupCatalog.Arguments(_ns, name)}");
         if (new StackObjects(state, stack).Services.SelectMany(service => service.Spec.Template.AllMounts())
             .Any(mount => SlotTemplates.Normalize(mount.Source) == name && !VolumeMounts.IsLocal(mount)))
             throw ApiException.Bad("only local volumes can be backed up: remove the policy, or the volume's driver");

@@ -10,7 +10,11 @@ using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Checks a request to restore a volume. One instance for each decision.</summary>
+/// <summary>
+/// Validates a request to restore a volume, and builds its run. Without a command, the run restores files. With one, it
+/// loads a dump in a temporary (scratch) service, into a new copy of the volume, or in the running task. Siblings are
+/// volumes that the same tasks write to. A member is a replica of software that replicates its own data.
+/// </summary>
 internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state, string name, VolumeRestoreDto dto)
 {
     /// <summary>Unfinished restores in each namespace.</summary>
@@ -23,15 +27,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     {
         manager.Require(new(Verb.Update, "volume"), "a restore replaces the volume's data");
         RequireAccess(name);
-        // A volume that is only restored along with another one can be restored again afterwards.
-        var open = state.All(StoredKinds.BackupRuns).Values
-            .Where(run => run is { IsRestore: true, IsOver: false, IsFirst: true });
-        if (open.Any(run => run.Volume == name))
-            throw ApiException.Conflict($"volume {name} is already being restored", ErrorCodes.InUse);
-        if (open.Count() >= MaxRestores)
-            throw ApiException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
-        if (_copies.Length > 1)
-            throw ApiException.Conflict(RunTransitions.SeveralCopies(name));
+        RequireNoConflict();
         var source = dto.From is { } from ? BackupRequests.VolumeName(manager.Namespace, from) : name;
         // The source's policy is removed with its stack, and a new stack usually declares the same repository.
         var catalog = new BackupCatalog(state);
@@ -45,34 +41,53 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         {
             Id = manager.Ids.Next(), Meta = ObjectMeta.New(now), PhaseStartedAt = now, Namespace = manager.Namespace,
             Volume = name, Source = source, Snapshot = BackupRequests.Snapshot(dto.Snapshot),
-            Settings = new BackupSettings
-            {
-                Repository = dto.Repository is null
-                    ? writes.Policy.Settings.Repository
-                    : writes.Admit(BackupRequests.Repository(dto.Repository)),
-                Command = command,
-                CommandAccess = command.IsEmpty ? []
-                    : CommandAuthorization.Authorize(manager, state, model is null ? name : source),
-                MaxDowntime = BackupSettings.DefaultDowntime,
-            },
+            Settings = SettingsOf(writes, command, commandVolume: model is null ? name : source),
         };
         BackupRequests.VolumeName(manager.Namespace, name);
         if (command.IsEmpty && state.Level >= Formats.DataSafety)
             run = run with { IsAlone = dto.From is not null, ForbiddenVolumes = [.. ForbiddenSiblings()] };
         if (command.IsEmpty && dto is { From: null, Repository: null })
             run = WithCommandOf(writes.Policy.Settings, run);
-        if (model is not null && command.IsEmpty && catalog.PolicyOf(manager.Namespace, source) is { } ofSource)
-            run = WithCommandOf(ofSource.Settings, run);
+        if (model is not null && command.IsEmpty && catalog.PolicyOf(manager.Namespace, source) is { } sourcePolicy)
+            run = WithCommandOf(sourcePolicy.Settings, run);
         if (model is not null && !run.Settings.Command.IsEmpty)
             return InScratchService(run, model);
-        // A template takes only dumps, whatever their source.
+        // A slot template can only be restored from a dump, whatever the source is.
         if (run.Settings.Command.IsEmpty && BackupPolicy.IsTemplate(name)
             && (catalog.PolicyOf(manager.Namespace, name) ?? catalog.PolicyOf(manager.Namespace, source)) is { } policy)
             run = WithCommandOf(policy.Settings, run);
-        if (MemberRestores.Of(manager, state, run, dto) is { } ofMember)
-            return ofMember;
-        if (run.Settings.Command.IsEmpty)
-            return run with { NodeId = Target().Id };
+        if (MemberRestores.Of(manager, state, run, dto) is { } memberRun)
+            return memberRun;
+        return run.Settings.Command.IsEmpty ? run with { NodeId = Target().Id } : PlaceDump(run);
+    }
+
+    private void RequireNoConflict()
+    {
+        // A volume that is only restored along with another one can be restored again afterwards.
+        var unfinished = state.All(StoredKinds.BackupRuns).Values
+            .Where(run => run is { IsRestore: true, IsOver: false, IsFirst: true });
+        if (unfinished.Any(run => run.Volume == name))
+            throw ApiException.Conflict($"volume {name} is already being restored", ErrorCodes.InUse);
+        if (unfinished.Count() >= MaxRestores)
+            throw ApiException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
+        if (_copies.Length > 1)
+            throw ApiException.Conflict(RunTransitions.SeveralCopies(name));
+    }
+
+    private BackupSettings SettingsOf(BackupWrites writes, ImmutableArray<string> command, string commandVolume) =>
+        new()
+        {
+            Repository = dto.Repository is null
+                ? writes.Policy.Settings.Repository
+                : writes.Admit(BackupRequests.Repository(dto.Repository)),
+            Command = command,
+            CommandAccess = command.IsEmpty ? [] : CommandAuthorization.Authorize(manager, state, commandVolume),
+            MaxDowntime = BackupSettings.DefaultDowntime,
+        };
+
+    /// <summary>Chooses whether a dump is loaded into a new copy of the volume or in the running task.</summary>
+    private BackupRun PlaceDump(BackupRun run)
+    {
         if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
             return IntoNewCopy(run, copy);
         if (dto.Node is not null)
@@ -93,7 +108,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             ? []
             : [.. new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true)];
 
-    /// <summary>They are in the response, because a client may not wait for the run.</summary>
+    /// <summary>The warnings are in the response, because a client may not wait for the run.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run)
     {
         if (SiblingsOf(state, run) is { Length: > 0 } siblings)
@@ -150,13 +165,16 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
     private bool CanCopy(Volume copy, ServiceTask writer)
     {
         var node = state.Node(copy.NodeId)!.Description;
-        return state.Level >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores)
-            && copy.IsBound && node.Volumes?.Find(copy.EngineName) is not { Fingerprint: not 0 }
-            && LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.IsMember(state, copy)
+        var isSupported = state.Level >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores);
+        if (!isSupported || !copy.IsBound)
+            return false;
+        if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
+            return false; // the volume has driver options
+        return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.IsMember(state, copy)
             && MemberServices.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
     }
 
-    /// <returns>the task of the source to imitate, if the target is a spare volume; else null</returns>
+    /// <returns>the source's task that a scratch service copies, if no service uses the target; else null</returns>
     private ServiceTask? ScratchModel(string source) => state.Level >= Formats.Version05
         && source != name && !BackupPolicy.IsTemplate(name)
         && !new VolumeSiblings(state, manager.Namespace).ServicesOf(name).Any()
@@ -168,8 +186,8 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
         manager.Require(new(Verb.Create, "service"), "a temporary service loads the dump");
         RequireAccess(run.Source);
         // The source's node has the image, and a repository that is a local folder.
-        var near = dto.Node is null && model.NodeId is { } id ? state.Node(id) : null;
-        var node = near is { IsReady: true, TakesTasks: true } ? near : Target();
+        var sourceNode = dto.Node is null && model.NodeId is { } id ? state.Node(id) : null;
+        var node = sourceNode is { IsReady: true, TakesTasks: true } ? sourceNode : Target();
         return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
     }
 
@@ -192,7 +210,7 @@ internal sealed class RestoreRequest(ManagerContext manager, StateSnapshot state
             ServicePrivileges.RequireToEnter(manager, state, task);
     }
 
-    /// <summary>Only the snapshot tells which siblings are restored too, so a denial is recorded for then.</summary>
+    /// <summary>The siblings that the caller may not restore. The snapshot decides later which are needed.</summary>
     private List<string> ForbiddenSiblings()
     {
         List<string> forbidden = [];

@@ -32,7 +32,7 @@ internal static class AcmeSettingsWrites
             DirectoryUrl = request.Directory is null ? old.DirectoryUrl : ReadDirectory(request.Directory),
             Email = request.Email is null ? old.Email : ReadEmail(request.Email),
         };
-        // The root and the binding belong to one CA.
+        // The root certificate and the external account binding (EAB) belong to one CA.
         if (next.DirectoryUrl != old.DirectoryUrl)
             next = next with { Roots = "", EabKeyId = "", EabHmacKey = "" };
         if (request.Root is not null)
@@ -75,14 +75,16 @@ internal static class AcmeSettingsWrites
         if (text.Length > PemBundle.MaxBytes)
             throw ApiException.Bad($"the ACME root is larger than {PemBundle.MaxBytes / 1024} KiB");
         var bundle = PemBundle.ParseText(text);
-        return bundle.Problem is { } problem ? throw ApiException.Bad($"the ACME root {problem}")
-            : !bundle.Keys.IsEmpty ? throw ApiException.Bad("the ACME root contains a private key: remove it")
-            : string.Concat(bundle.Certificates.Select(certificate => certificate.Pem + "\n"));
+        if (bundle.Problem is { } problem)
+            throw ApiException.Bad($"the ACME root {problem}");
+        if (!bundle.Keys.IsEmpty)
+            throw ApiException.Bad("the ACME root contains a private key: remove it");
+        return string.Concat(bundle.Certificates.Select(certificate => certificate.Pem + "\n"));
     }
 
     private static AcmeSettings WithBinding(AcmeSettings settings, string id, string key)
     {
-        if (id.Length == 0 != (key.Length == 0))
+        if ((id.Length == 0) != (key.Length == 0))
             throw ApiException.Bad("external account binding needs both a key ID and a key; an empty ID removes it");
         // Some CAs show the key in standard base64.
         key = key.Trim().Replace('+', '-').Replace('/', '_').TrimEnd('=');

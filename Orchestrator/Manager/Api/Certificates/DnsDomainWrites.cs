@@ -37,13 +37,20 @@ internal static class DnsDomainWrites
         foreach (var name in Items(request.DnsRemove).Select(ReadName).Distinct())
             if (!domains.Remove(name))
                 throw ApiException.Missing($"DNS domain {name} not found: see 'swarmnet certificate settings'");
-        foreach (var domain in Items(request.DnsAdd).Select(one => Read(state.Unscoped, one, caller.Namespace)))
+        foreach (var domain in Items(request.DnsAdd).Select(dto => Read(state.Unscoped, dto, caller.Namespace)))
             domains[domain.Name] = domain;
         if (domains.Count > MaxItems)
             throw ApiException.Bad($"at most {MaxItems} domains can use DNS-01");
-        var next = settings with { DnsDomains = [.. domains.Values.OrderBy(one => one.Name, StringComparer.Ordinal)] };
+        var sorted = domains.Values.OrderBy(domain => domain.Name, StringComparer.Ordinal);
+        var next = settings with { DnsDomains = [.. sorted] };
+        RequireNoLostCertificate(state, next);
+        return next;
+    }
+
+    private static void RequireNoLostCertificate(StateSnapshot state, AcmeSettings next)
+    {
         if (CertificateSources.RefusedBy(state, next).FirstOrDefault() is not ({ } service, var host))
-            return next;
+            return;
         var remedy = next.DnsDomainOf(host) is { } owner
             ? $"add namespace={Namespaces.FromStored(service.Namespace)} to the domain {owner.Name}"
             : "give the service a --domain-certificate";
@@ -53,7 +60,7 @@ internal static class DnsDomainWrites
     }
 
     /// <summary>Moves the domains that use a secret to its next version, which also retries failed orders.</summary>
-    /// <exception cref="ApiException">the caller is no administrator, or the data is invalid</exception>
+    /// <exception cref="ApiException">the caller is not an administrator, or the data is invalid</exception>
     public static Change[] Rotate(
         StateSnapshot state, TaskFile present, TaskFile next, Caller caller, DateTimeOffset now)
     {
@@ -63,7 +70,8 @@ internal static class DnsDomainWrites
         RequireAdministrator(caller, $"change secret {present.Name}, which has the credentials of a DNS provider");
         RequireUsable((Secret)next);
         var settings = CertificateSources.SettingsOf(state);
-        var domains = settings.DnsDomains.Select(one => users.Contains(one) ? one with { Secret = next.Id } : one);
+        var domains = settings.DnsDomains
+            .Select(domain => users.Contains(domain) ? domain with { Secret = next.Id } : domain);
         return [Change.Update(settings with { DnsDomains = [.. domains], Meta = settings.Meta.Touched(now) })];
     }
 
@@ -80,7 +88,7 @@ internal static class DnsDomainWrites
             throw ApiException.Bad($"secret {secret.Name} is not usable for a DNS provider: {problem}");
     }
 
-    private static DnsDomain Read(StateSnapshot state, DnsDomainDto domain, string space)
+    private static DnsDomain Read(StateSnapshot state, DnsDomainDto domain, string ns)
     {
         if (domain.Provider.Length is 0 or > MaxProviderLength
             || !domain.Provider.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-'))
@@ -89,9 +97,9 @@ internal static class DnsDomainWrites
         {
             Name = ReadName(domain.Domain),
             Provider = domain.Provider,
-            Secret = ReadSecret(state, domain.Secret, space),
+            Secret = ReadSecret(state, domain.Secret, ns),
             AllowedNamespaces =
-                [.. Items(domain.Namespaces).DefaultIfEmpty(space).Distinct().Select(one => ReadNamespace(state, one))],
+                [.. Items(domain.Namespaces).DefaultIfEmpty(ns).Distinct().Select(name => ReadNamespace(state, name))],
             Resolvers = [.. Items(domain.Resolvers).Select(ReadResolver)],
         };
     }
@@ -101,16 +109,16 @@ internal static class DnsDomainWrites
         : throw ApiException.Bad(
             $"invalid DNS domain \"{text}\": use a name such as example.com, which includes its wildcards");
 
-    private static FileId ReadSecret(StateSnapshot state, string name, string space)
+    private static FileId ReadSecret(StateSnapshot state, string name, string ns)
     {
         // Not quoted, because it may be the credential itself.
         if (name.Contains('=', StringComparison.Ordinal))
             throw ApiException.Bad("a DNS domain takes the name of a secret, not the provider's variables");
         if (name.Split('/') is [var owner, var rest])
-            (space, name) = (owner, rest);
-        var stored = ReadNamespace(state, space);
+            (ns, name) = (owner, rest);
+        var stored = ReadNamespace(state, ns);
         var secret = state.In(stored).SecretNamed(name) ?? throw ApiException.Missing(
-            $"secret {name} not found: create it with 'swarmnet secret create --namespace {space} {name} FILE'");
+            $"secret {name} not found: create it with 'swarmnet secret create --namespace {ns} {name} FILE'");
         RequireUsable(secret);
         return secret.Id;
     }

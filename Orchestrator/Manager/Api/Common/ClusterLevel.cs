@@ -5,7 +5,7 @@ using Orchestrator.Manager.Clustering;
 namespace Orchestrator.Manager.Api.Common;
 
 /// <summary>
-/// Rejects changes that an older manager in the cluster could not read. See <see cref="StateSnapshot.Level"/>.
+/// Rejects changes that an older manager could not read. <see cref="StateSnapshot.Level"/> is the enabled log format.
 /// </summary>
 internal static class ClusterLevel
 {
@@ -18,18 +18,21 @@ internal static class ClusterLevel
         var state = manager.Store.Current;
         if (state.Level < format)
             throw ApiException.Unavailable(
-                $"{what} are not available yet: {WhyNot(manager.Group.Status, format, state)}", code);
+                $"{what} are not available yet: {DescribeBlockers(manager.Group.Status, format, state)}", code);
     }
 
     /// <exception cref="ApiException">an older manager does not know the kind of a changed object</exception>
     public static void RequireKinds(ManagerContext manager, ReadOnlySpan<Change> changes)
     {
         foreach (var change in changes)
-            if (StoredKinds.Of(change.Table) is var kind && kind.Format > manager.Store.Current.Level)
+        {
+            var kind = StoredKinds.Of(change.Table);
+            if (kind.Format > manager.Store.Current.Level)
                 Require(manager, kind.Format, $"{kind.Name}s");
+        }
     }
 
-    private static string WhyNot(GroupStatus group, int format, StateSnapshot state)
+    private static string DescribeBlockers(GroupStatus group, int format, StateSnapshot state)
     {
         var older = group.Members.Where(member => member.Format > 0 && member.Format < format).ToArray();
         var unknown = group.Members.Where(member => member.Format == 0).ToArray();

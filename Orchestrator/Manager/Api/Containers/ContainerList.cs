@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary><c>docker ps</c>.</summary>
+/// <summary>Serves <c>docker ps</c>: merges the container lists of all engines.</summary>
 internal static class ContainerList
 {
     /// <summary>Classic Swarm's status of a container on an unreachable node.</summary>
@@ -26,13 +26,8 @@ internal static class ContainerList
         view = view.Only(filters[EngineFilters.Node]);
         if (view.Engines.Length > 1 && filters["before"].Count + filters["since"].Count > 0)
             throw ApiException.Bad("the filters 'before' and 'since' apply to one node: add --filter node=NAME");
-        var target = EngineFilters.TargetOf(http, filters, key => filters[key].Select(value => key switch
-        {
-            "network" => NetworkIds.InCluster(state, value)?.Spec.Name ?? value,
-            "name" or "volume" when value.Split('/', 2) is [var node, _] && view.Find(node) is not null =>
-                throw ApiException.Bad($"filter {key}={value}: give the node separately, as --filter node={node}"),
-            _ => value,
-        }));
+        var target = EngineFilters.TargetOf(
+            http, filters, key => filters[key].Select(value => EngineFilterValue(view, state, key, value)));
         var (found, missing) = await view.ListAsync(http, engine => ReadAsync(http, view, engine, target));
         var all = found.Concat(missing.Select(node =>
             LastKnown(state, node.Engine.Node!.Id, filters, http.Flag("all")) switch
@@ -42,18 +37,27 @@ internal static class ContainerList
                     $"the project has containers on an unreachable node: {node.Error}", ErrorCodes.EngineUnreachable),
                 var known => (node.Engine, Value: known),
             }));
-        var withPlainNames = !IsFromImport(http.Request);
+        var withUnqualifiedNames = !IsFromImport(http.Request);
         var containers = new List<JsonNode>();
         foreach (var (engine, listed) in all)
             foreach (var container in listed)
             {
-                ContainerNodes.AddToListed(container, engine.Node!, withPlainNames);
+                ContainerNodes.AddToListed(container, engine.Node!, withUnqualifiedNames);
                 containers.Add(container);
             }
         var limit = int.TryParse(http.Argument("limit"), out var count) && count > 0 ? count : int.MaxValue;
         await JsonTree.RespondAsync(
             http, containers.OrderByDescending(container => container.Number("Created")).Take(limit).ToJson());
     }
+
+    private static string EngineFilterValue(EngineView view, StateSnapshot state, string key, string value) =>
+        key switch
+        {
+            "network" => NetworkIds.InCluster(state, value)?.Spec.Name ?? value,
+            "name" or "volume" when value.Split('/', 2) is [var node, _] && view.Find(node) is not null =>
+                throw ApiException.Bad($"filter {key}={value}: give the node separately, as --filter node={node}"),
+            _ => value,
+        };
 
     /// <summary>
     /// The import command of version 0.3 reads a container's node from its shortest name. Unlike Docker's clients, it
@@ -72,7 +76,7 @@ internal static class ContainerList
                 && container.Field("Labels").Text(LabelNames.Inert).Length == 0),
         ];
         (list as JsonArray)?.Clear();
-        foreach (var container in containers.Where(one => one.Field("Labels").Text(LabelNames.TaskId).Length == 0))
+        foreach (var container in containers.Where(item => item.Field("Labels").Text(LabelNames.TaskId).Length == 0))
             foreach (var name in container.Texts("Names"))
                 ContainerLocator.NoteName(view, engine, name.TrimStart('/'), exists: true);
         Array.ForEach(containers, SecretRedaction.OfListed);
@@ -88,7 +92,7 @@ internal static class ContainerList
     {
         if (filters.Keys.Except([EngineFilters.Node, "label", "name", "id"]).Any())
             return [];
-        var isOld = state.Node(node) is { IsReady: true } ready
+        var runsOlderVersion = state.Node(node) is { IsReady: true } ready
             && !ready.Description.Abilities.HasFlag(AgentAbilities.TaskSockets);
         var tasks = state.TasksOn(node).Values
             .Where(task => task.Status.Container is { ContainerId.Length: > 0 })
@@ -97,10 +101,7 @@ internal static class ContainerList
         [
             .. state.Standalones.Values.Where(container => container.NodeId == node && container.ContainerId != "")
                 .Concat(tasks)
-                .Where(container => (all || container.IsActive) && filters.Labels("label", container.Labels)
-                    && filters.AnyPrefix("id", container.ContainerId)
-                    && filters.Any("name", pattern => ClientPattern.TryParse(pattern, out _) is { } regex
-                        && (regex.IsMatch(container.Name) || regex.IsMatch($"/{container.Name}"))))
+                .Where(container => (all || container.IsActive) && Matches(filters, container))
                 .Select(container => new JsonObject
                 {
                     ["Id"] = container.ContainerId,
@@ -111,13 +112,18 @@ internal static class ContainerList
                     ["Ports"] = new JsonArray(),
                     ["Labels"] = container.Labels.ToJson(),
                     ["State"] = "unknown",
-                    ["Status"] = isOld ? "Unknown (older swarmnet)" : HostDown,
+                    ["Status"] = runsOlderVersion ? "Unknown (older swarmnet)" : HostDown,
                     ["HostConfig"] = new JsonObject(),
                     ["NetworkSettings"] = new JsonObject { ["Networks"] = new JsonObject() },
                     ["Mounts"] = new JsonArray(),
                 }),
         ];
     }
+
+    private static bool Matches(ListFilters filters, StandaloneContainer container) =>
+        filters.Labels("label", container.Labels) && filters.AnyPrefix("id", container.ContainerId)
+        && filters.Any("name", pattern => ClientPattern.TryParse(pattern, out _) is { } regex
+            && (regex.IsMatch(container.Name) || regex.IsMatch($"/{container.Name}")));
 
     private static StandaloneContainer OfTask(StateSnapshot state, ServiceTask task)
     {

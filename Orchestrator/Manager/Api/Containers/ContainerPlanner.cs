@@ -8,10 +8,13 @@ using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>Decides the node of a new standalone container. Pure.</summary>
-/// <param name="surveys">of the engines that responded</param>
-/// <param name="unreachable">why the others did not</param>
-/// <param name="self">the manager that has the request</param>
+/// <summary>
+/// Chooses the node of a new standalone container. Its linked containers, networks, image, volumes and bind mounts each
+/// limit the nodes (a requirement), and the scheduler chooses among those that meet all requirements. Pure.
+/// </summary>
+/// <param name="surveys">the containers, image, volumes and networks of each engine that responded</param>
+/// <param name="unreachable">the error of each engine that did not respond</param>
+/// <param name="self">the manager that received the request</param>
 internal sealed class ContainerPlanner(
     ContainerRequest request, IReadOnlyDictionary<NodeId, NodeSurvey> surveys,
     IReadOnlyDictionary<NodeId, string> unreachable, NodeId? self)
@@ -26,18 +29,7 @@ internal sealed class ContainerPlanner(
     {
         RequireFreeName(state);
         var predecessor = PredecessorOf(state);
-        List<Requirement> requirements =
-            [.. request.Dependencies.Select(Beside), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
-        if (WithImage(state) is { } image)
-            requirements.Add(image);
-        foreach (var volume in request.Volumes)
-            if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
-                requirements.Add(requirement);
-        // On another node the engine would create host paths as empty directories.
-        if (request.MountsHostPaths && (predecessor?.NodeId ?? self) is { } home
-            && state.Node(home) is { Description.RunsImages: true } host && IsEligible(host, requirements))
-            requirements.Add(new Requirement([home],
-                $"the bind mounts mean paths on {host.Description.Hostname}; a constraint selects another node"));
+        var requirements = RequirementsOf(state, predecessor);
         var spec = request.Spec with
         {
             Template = request.Spec.Template with
@@ -87,10 +79,31 @@ internal sealed class ContainerPlanner(
             $"no suitable node ({string.Join("; ", refusals.Take(Shown))}{rest})", ErrorCodes.NoSuitableNode);
     }
 
-    private string? ObjectionTo(Node node, List<Requirement> requirements) =>
-        !node.Description.RunsImages ? "the node runs tasks as plain processes"
-        : !surveys.ContainsKey(node.Id) ? unreachable.GetValueOrDefault(node.Id, "the node is not available")
-        : requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.Objection;
+    private List<Requirement> RequirementsOf(StateSnapshot state, StandaloneContainer? predecessor)
+    {
+        List<Requirement> requirements =
+            [.. request.Dependencies.Select(Beside), .. request.Networks.SelectMany(name => OnNetwork(state, name))];
+        if (WithImage(state) is { } image)
+            requirements.Add(image);
+        foreach (var volume in request.Volumes)
+            if (WithVolume(state, volume, predecessor, requirements) is { } requirement)
+                requirements.Add(requirement);
+        // On another node the engine would create host paths as empty directories.
+        if (request.MountsHostPaths && (predecessor?.NodeId ?? self) is { } hostId
+            && state.Node(hostId) is { Description.RunsImages: true } host && IsEligible(host, requirements))
+            requirements.Add(new Requirement([hostId],
+                $"the bind mounts mean paths on {host.Description.Hostname}; a constraint selects another node"));
+        return requirements;
+    }
+
+    private string? ObjectionTo(Node node, List<Requirement> requirements)
+    {
+        if (!node.Description.RunsImages)
+            return "the node runs tasks as plain processes";
+        if (!surveys.ContainsKey(node.Id))
+            return unreachable.GetValueOrDefault(node.Id, "the node is not available");
+        return requirements.FirstOrDefault(requirement => !requirement.Nodes.Contains(node.Id))?.Objection;
+    }
 
     private void RequireFreeName(StateSnapshot state)
     {
@@ -144,16 +157,12 @@ internal sealed class ContainerPlanner(
             ? new Requirement(nodes, $"image {request.Image} is only on workers; build or load it on a manager")
             : null;
 
-    /// <summary>A container follows its data, and never gets an empty volume because the data's node is down.</summary>
+    /// <summary>A container runs where its data is. It never gets an empty volume because that node is down.</summary>
     /// <returns>null when the volume does not exist yet</returns>
     private Requirement? WithVolume(
         StateSnapshot state, string name, StandaloneContainer? predecessor, List<Requirement> others)
     {
-        var nodes = Where(survey => survey.Volumes.Contains(name));
-        nodes.UnionWith(state.Standalones.Values.Where(other => other.Volumes.Contains(name)).Select(c => c.NodeId));
-        nodes.UnionWith(state.Nodes.Values
-            .Where(node => !surveys.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
-            .Select(node => node.Id));
+        var nodes = NodesWithVolume(state, name);
         var current = CurrentCopies.Of(state, name);
         if (current.Length > 0)
         {
@@ -164,28 +173,48 @@ internal sealed class ContainerPlanner(
             && predecessor.Volumes.Contains(CurrentCopies.On(state, predecessor.NodeId, name).EngineName))
             nodes = [predecessor.NodeId];
         else if (current is [{ IsBound: true } bound]
-            && (state.Node(bound.NodeId) is { } home ? IsEligible(home, others) : nodes.Count == 1))
-            return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}"
-                + (state.Node(bound.NodeId) is { IsDown: false }
-                    ? ""
-                    : $" ({VolumeAdvice.Lost(EngineNames.Arguments(name))})"));
+            && (state.Node(bound.NodeId) is { } owner ? IsEligible(owner, others) : nodes.Count == 1))
+        {
+            var isUp = state.Node(bound.NodeId) is { IsDown: false };
+            var advice = isUp ? "" : $" ({VolumeAdvice.Lost(EngineNames.Arguments(name))})";
+            return new Requirement([bound.NodeId], $"volume {name} is on {bound.Hostname}{advice}");
+        }
         Node[] holders = [.. nodes.Select(state.Node).OfType<Node>().OrderBy(Hostname, StringComparer.Ordinal)];
         if (holders.Length == 0)
-            return state.Nodes.Values.FirstOrDefault(node => node.Description.RunsImages && IsEligible(node, others)
-                && !surveys.ContainsKey(node.Id) && !node.Description.Abilities.HasFlag(AgentAbilities.Volumes))
-                is { } old
-                    ? throw ApiException.Conflict($"volume {name} may be on {Hostname(old)}, whose swarmnet is too old "
-                        + $"to report it: upgrade that node, or add -e constraint:node!={Hostname(old)}")
-                    : null;
+        {
+            RequireVolumeReports(state, name, others);
+            return null;
+        }
         Node[] eligible = [.. holders.Where(node => IsEligible(node, others))];
         if (eligible.Length > 1 && eligible.Any(node => node.Description.Volumes?.Find(name)?.IsLocal != false))
             throw ApiException.Conflict(
                 $"volume {name} exists on {string.Join(" and ", eligible.Select(Hostname))}, with separate data: "
                 + $"choose one with -e constraint:node=={Hostname(eligible[0])}");
         return new Requirement(nodes, $"volume {name} is on {string.Join(" and ", holders.Select(Hostname))}");
-
-        static string Hostname(Node node) => node.Description.Hostname;
     }
+
+    /// <summary>From the engines' responses, the stored containers, and the last reports of other nodes.</summary>
+    private HashSet<NodeId> NodesWithVolume(StateSnapshot state, string name)
+    {
+        var nodes = Where(survey => survey.Volumes.Contains(name));
+        nodes.UnionWith(state.Standalones.Values.Where(other => other.Volumes.Contains(name)).Select(c => c.NodeId));
+        nodes.UnionWith(state.Nodes.Values
+            .Where(node => !surveys.ContainsKey(node.Id) && node.Description.Volumes?.Find(name) is not null)
+            .Select(node => node.Id));
+        return nodes;
+    }
+
+    private void RequireVolumeReports(StateSnapshot state, string name, List<Requirement> others)
+    {
+        var eligible = state.Nodes.Values.Where(node => node.Description.RunsImages && IsEligible(node, others));
+        var old = eligible.FirstOrDefault(
+            node => !surveys.ContainsKey(node.Id) && !node.Description.Abilities.HasFlag(AgentAbilities.Volumes));
+        if (old is not null)
+            throw ApiException.Conflict($"volume {name} may be on {Hostname(old)}, whose swarmnet is too old "
+                + $"to report it: upgrade that node, or add -e constraint:node!={Hostname(old)}");
+    }
+
+    private static string Hostname(Node node) => node.Description.Hostname;
 
     /// <summary>The request allows the node, whatever its state and free resources.</summary>
     private bool IsEligible(Node node, List<Requirement> requirements) =>
@@ -197,6 +226,6 @@ internal sealed class ContainerPlanner(
     private HashSet<NodeId> Where(Func<NodeSurvey, bool> has) =>
         [.. surveys.Where(survey => has(survey.Value)).Select(survey => survey.Key)];
 
-    /// <param name="Objection">the reason against every other node</param>
+    /// <param name="Objection">the reason for rejecting any other node</param>
     private sealed record Requirement(HashSet<NodeId> Nodes, string Objection);
 }

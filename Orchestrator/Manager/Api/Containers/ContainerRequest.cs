@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>What the body of <c>POST /containers/create</c> requires of a node. Pure.</summary>
+/// <summary>Reads the placement requirements from the body of <c>POST /containers/create</c>. Pure.</summary>
 internal sealed class ContainerRequest
 {
     private const string SharedPrefix = "container:";
@@ -21,7 +21,7 @@ internal sealed class ContainerRequest
     private static readonly string[] SharedModes = ["NetworkMode", "PidMode", "IpcMode"];
 
     /// <summary>Classic Swarm's environment entries, and the labels that keep them.</summary>
-    private static readonly (string Prefix, string Label)[] Carriers =
+    private static readonly (string Prefix, string Label)[] ExpressionLabels =
     [
         ("constraint:", "com.docker.swarm.constraints"), ("affinity:", "com.docker.swarm.affinities"),
         ("whitelist:", "com.docker.swarm.whitelists"),
@@ -87,7 +87,7 @@ internal sealed class ContainerRequest
             .Where(name => name is not ("" or "default") && !name.StartsWith(SharedPrefix, StringComparison.Ordinal))
             .Distinct();
 
-    /// <summary>In Docker's words.</summary>
+    /// <summary>The message is Docker's.</summary>
     public static ApiException NameConflict(string name, string id) => ApiException.Conflict(
         $"Conflict. The container name \"/{name}\" is already in use by container \"{id}\". You have to remove (or "
         + "rename) that container to be able to reuse that name.");
@@ -98,7 +98,7 @@ internal sealed class ContainerRequest
     {
         var body = Body.DeepClone().AsObject();
         var (labels, env) = (body.Map("Labels").SetItem(LabelNames.StandaloneId, id), body.Texts("Env"));
-        foreach (var (prefix, label) in Carriers)
+        foreach (var (prefix, label) in ExpressionLabels)
         {
             var entries = env.Where(entry => entry.StartsWith(prefix, StringComparison.Ordinal)).ToArray();
             if (entries.Length == 0)
@@ -119,8 +119,11 @@ internal sealed class ContainerRequest
         }
         return body;
 
-        static string Without(string prefix, string text) => text.TrimStart('/') is var name
-            && name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : text;
+        static string Without(string prefix, string text)
+        {
+            var name = text.TrimStart('/');
+            return name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : text;
+        }
     }
 
     private void Validate()
@@ -140,14 +143,21 @@ internal sealed class ContainerRequest
     }
 
     /// <summary>A limit reserves its amount, as in classic Swarm, unless a smaller reservation is given.</summary>
-    private NodeResources Reservations() => new()
+    private NodeResources Reservations()
     {
-        MemoryBytes = Math.Max(0, Host.Number("MemoryReservation") is > 0 and var soft ? soft : Host.Number("Memory")),
-        NanoCpus = Host.Number("NanoCpus") is > 0 and var cpus ? cpus
-            : (long)Math.Clamp(
-                1e9 * Host.Number("CpuQuota") / (Host.Number("CpuPeriod") is > 0 and var period ? period : 100_000),
-                0, 1e15),
-    };
+        var reserved = Host.Number("MemoryReservation");
+        var memory = reserved > 0 ? reserved : Host.Number("Memory");
+        return new() { MemoryBytes = Math.Max(0, memory), NanoCpus = NanoCpuLimit() };
+    }
+
+    private long NanoCpuLimit()
+    {
+        var nanoCpus = Host.Number("NanoCpus");
+        if (nanoCpus > 0)
+            return nanoCpus;
+        var period = Host.Number("CpuPeriod");
+        return (long)Math.Clamp(1e9 * Host.Number("CpuQuota") / (period > 0 ? period : 100_000), 0, 1e15);
+    }
 
     /// <summary>Ranges are left out: the engine picks a free port of a range.</summary>
     private IEnumerable<PortConfig> FixedPorts()

@@ -11,30 +11,30 @@ namespace Orchestrator.Manager.Api.Deployments;
 
 /// <summary>
 /// One attempt to store a deployment or rollback. Its writes run on a scratch copy with the caller's permissions, and
-/// reach the log as one transaction, together with the stack's revisions. The leader does the rest.
+/// reach the log as one transaction, together with the stack's revisions. The leader then performs the rollout.
 /// </summary>
 internal sealed class DeploymentCommit
 {
     private readonly ManagerContext _manager;
     private readonly string _stack;
-    private readonly List<string> _spaces;
+    private readonly List<string> _namespaces;
 
-    /// <param name="spaces">the stored names of the namespaces with the stack's objects</param>
-    public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> spaces)
+    /// <param name="namespaces">the stored names of the namespaces with the stack's objects</param>
+    public DeploymentCommit(ManagerContext manager, string stack, IEnumerable<string> namespaces)
     {
         ClusterLevel.Require(manager, Formats.Version05, "stored deployments");
-        (_manager, _stack, _spaces) = (manager, stack, [.. spaces.Distinct()]);
+        (_manager, _stack, _namespaces) = (manager, stack, [.. namespaces.Distinct()]);
         Scratch = new ScratchCluster(manager, isSubmission: true);
-        foreach (var space in _spaces.Where(HasHistory))
-            Scratch.Apply(DeploymentLifecycle.Settle(Scratch.ContextIn(space), stack));
+        foreach (var ns in _namespaces.Where(HasHistory))
+            Scratch.Apply(DeploymentLifecycle.Settle(Scratch.ContextIn(ns), stack));
     }
 
     public ScratchCluster Scratch { get; }
 
-    /// <summary>The indexes of the removals that the leader makes later.</summary>
+    /// <summary>The indexes of the removals that the leader performs later.</summary>
     public HashSet<int> Deferred { get; } = [];
 
-    /// <summary>By the stored name of the namespace.</summary>
+    /// <summary>The new stack revision numbers, by the stored name of the namespace.</summary>
     public Dictionary<string, ulong> Revisions { get; } = new(StringComparer.Ordinal);
 
     public List<string> Warnings { get; } = [];
@@ -42,24 +42,24 @@ internal sealed class DeploymentCommit
     public static ApiException TooManyConflicts(string stack) =>
         ApiException.Unavailable($"stack {stack} keeps being modified concurrently: try again");
 
-    /// <param name="search">has found an order of the writes, on <see cref="Scratch"/></param>
-    /// <param name="services">by namespace, the names of those that must become ready</param>
-    /// <param name="revision">with what the submission knows of the new revisions</param>
-    /// <returns>false if another change has come first</returns>
+    /// <param name="search">the search that has ordered the writes and applied them to <see cref="Scratch"/></param>
+    /// <param name="services">the names of the services that must become ready, by namespace</param>
+    /// <param name="revision">the fields that the new revisions of all namespaces share</param>
+    /// <returns>false after a conflict with a concurrent change</returns>
     public async Task<bool> TryStoreAsync(
         WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services,
         StackRevision revision, CancellationToken ct)
     {
         var removals = await DeferRemovalsAsync(search, writes, services);
-        foreach (var space in _spaces)
+        foreach (var ns in _namespaces)
         {
-            var before = Scratch.Start.In(space);
+            var before = Scratch.Start.In(ns);
             RequireNoOneShot(before);
-            Scratch.Apply(RouteTakeovers.Begin(before, Scratch.State.In(space), _stack, [.. services[space]]));
-            Scratch.Apply(OneShots.Protect(before, Scratch.State.In(space), _stack));
-            AddWarnings(before, Scratch.State.In(space));
-            if (HasHistory(space))
-                Record(space, revision, new() { Services = [.. services[space]], Removals = [.. removals[space]] });
+            Scratch.Apply(RouteTakeovers.Begin(before, Scratch.State.In(ns), _stack, [.. services[ns]]));
+            Scratch.Apply(OneShots.Protect(before, Scratch.State.In(ns), _stack));
+            AddWarnings(before, Scratch.State.In(ns));
+            if (HasHistory(ns))
+                Record(ns, revision, new() { Services = [.. services[ns]], Removals = [.. removals[ns]] });
         }
         var transaction = Scratch.Writes;
         return transaction.Changes.All(change => change.Kind == ChangeKind.Require)
@@ -67,21 +67,27 @@ internal sealed class DeploymentCommit
     }
 
     /// <summary>A caller who cannot change services must not supersede the deployments of others.</summary>
-    private bool HasHistory(string space) => _stack != StackLabels.Applied
-        && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(space));
+    private bool HasHistory(string ns) => _stack != StackLabels.Applied
+        && _manager.Caller.Has(new Permission(Verb.Update, "service"), Namespaces.FromStored(ns));
 
+    /// <summary>
+    /// If pruning must wait for the rollout, undoes it on the scratch copy. Each removal is then deferred to the
+    /// leader, or applied again if it cannot wait.
+    /// </summary>
+    /// <returns>the deferred removals, by namespace</returns>
     private async Task<ILookup<string, PlannedRemoval>> DeferRemovalsAsync(
         WriteOrder search, IReadOnlyList<DeploymentWrite> writes, ILookup<string, string> services)
     {
-        var deferring = _spaces.Where(space => HasHistory(space)
-            && Pruning.MustWaitFor(Scratch.Start.In(space), Scratch.State.In(space), _stack, services[space])).ToList();
-        var removals = new List<(string Space, PlannedRemoval Removal)>();
+        var deferring = _namespaces.Where(ns => HasHistory(ns)
+            && Pruning.MustWaitFor(Scratch.Start.In(ns), Scratch.State.In(ns), _stack, services[ns])).ToList();
+        var removals = new List<(string Namespace, PlannedRemoval Removal)>();
         foreach (var index in deferring.Count == 0 ? [] : search.UndoPruning())
         {
             var write = writes[index];
             var removed = deferring.Contains(write.Namespace) ? write.RemovedFrom(Scratch.State) : null;
-            if (removed is not null && !(removed is Service service && Pruning.MustPrecede(
-                Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service)))
+            var mustPrecede = removed is Service service
+                && Pruning.MustPrecede(Scratch.Start.In(write.Namespace), Scratch.State.In(write.Namespace), service);
+            if (removed is not null && !mustPrecede)
             {
                 Deferred.Add(index);
                 removals.Add((write.Namespace, new() { Table = Change.TableOf(removed), Key = removed.Key }));
@@ -89,10 +95,10 @@ internal sealed class DeploymentCommit
             else if (!search.Refusals.ContainsKey(index))
                 await write.RunAsync(Scratch.Manager);
         }
-        return removals.ToLookup(one => one.Space, one => one.Removal);
+        return removals.ToLookup(entry => entry.Namespace, entry => entry.Removal);
     }
 
-    /// <summary>A removal cannot wait in the log, as an update does.</summary>
+    /// <summary>A stored update can wait for a running one-shot task, but an immediate removal cannot.</summary>
     private void RequireNoOneShot(StateSnapshot before)
     {
         if (_stack == StackLabels.Applied
@@ -113,19 +119,19 @@ internal sealed class DeploymentCommit
             .Select(running => $"the update waits for {running}"));
     }
 
-    private void Record(string space, StackRevision revision, Deployment deployment)
+    private void Record(string ns, StackRevision revision, Deployment deployment)
     {
-        var context = Scratch.ContextIn(space);
+        var context = Scratch.ContextIn(ns);
         var (number, changes) = DeploymentLifecycle.Start(context, revision with
         {
-            Namespace = space,
+            Namespace = ns,
             Meta = ObjectMeta.New(context.Now),
             MadeBy = context.State.Access is null ? "" : _manager.Caller.Name,
-            OtherNamespaces = [.. _spaces.Except([space]).Select(Namespaces.FromStored)],
+            OtherNamespaces = [.. _namespaces.Except([ns]).Select(Namespaces.FromStored)],
             Deployment = deployment with { StartedAt = context.Now },
         });
-        var row = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(space);
+        var row = context.State.All(StoredKinds.Namespaces).GetValueOrDefault(ns);
         Scratch.Apply(row is null ? changes : changes.Add(Change.Require(row)));
-        Revisions[space] = number;
+        Revisions[ns] = number;
     }
 }
