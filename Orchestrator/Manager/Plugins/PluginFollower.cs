@@ -3,7 +3,7 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Plugins;
 
-/// <summary>Runs a manager's plugins from its own copy of the state, which is also what its API decides on.</summary>
+/// <summary>Runs the plugins that are enabled in this manager's copy of the state, which its API also uses.</summary>
 internal sealed class PluginFollower(PluginHost host, StateStore store, IProposer proposer, TimeProvider time)
 {
     private static readonly TimeSpan BarrierTimeout = TimeSpan.FromSeconds(5);
@@ -11,20 +11,21 @@ internal sealed class PluginFollower(PluginHost host, StateStore store, IPropose
 
     public async Task RunAsync(CancellationToken ct)
     {
-        object? followed = null;
+        object? applied = null;
         try
         {
             await foreach (var _ in store.WatchAsync(0, ct))
             {
-                if (followed is null && store.Current.All(StoredKinds.Plugins).IsEmpty)
+                if (applied is null && store.Current.All(StoredKinds.Plugins).IsEmpty)
                     continue;
                 // A state that is being replayed may enable a plugin that was disabled long ago.
-                while (followed is null && !await IsCurrentAsync(ct))
+                while (applied is null && !await IsCurrentAsync(ct))
                     await Task.Delay(RetryPause, time, ct);
                 var state = store.Current;
-                if (state.All(StoredKinds.Plugins) is var table && !ReferenceEquals(table, followed))
+                var table = state.All(StoredKinds.Plugins);
+                if (!ReferenceEquals(table, applied))
                     host.Replicate(state.PluginsOn(NodeRole.Manager));
-                followed = table;
+                applied = table;
             }
         }
         finally

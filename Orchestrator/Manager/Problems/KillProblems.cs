@@ -40,9 +40,11 @@ internal static class KillProblems
         var container = service.Spec.Template.Container;
         var grace = container.StopGracePeriod ?? Defaults.StopGracePeriod;
         var last = state.TasksOf(service.Id).Values.Select(LastStopOf).MaxBy(stop => stop?.At);
-        if (last is not { WasKilled: true } || now - last.At >= ServiceProblems.Memory
-            || grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9"
-            || SettingsOf(state.SpecOf(last.Task).Template.Container) != SettingsOf(container))
+        if (last is not { WasKilled: true } || now - last.At >= ServiceProblems.Memory)
+            return null;
+        var isKillIntended =
+            grace <= TimeSpan.Zero || container.StopSignal.ToUpperInvariant() is "SIGKILL" or "KILL" or "9";
+        if (isKillIntended || SettingsOf(state.SpecOf(last.Task).Template.Container) != SettingsOf(container))
             return null;
         var (init, arguments) = (container.Init == true ? "" : " --init", ServiceProblems.ArgumentsOf(service));
         var finding = new Finding(Severity.Warn, ServiceProblems.Check,
@@ -56,7 +58,7 @@ internal static class KillProblems
             (spec.StopGracePeriod, spec.StopSignal, spec.Init);
     }
 
-    /// <summary>A backup stops a task without ending it.</summary>
+    /// <summary>Includes a suspension, in which a backup stops the container without ending the task.</summary>
     private static Stop? LastStopOf(ServiceTask task) => task.Status switch
     {
         { State: TaskState.Shutdown, Container.ExitCode: { } code } =>

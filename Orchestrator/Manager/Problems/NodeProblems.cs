@@ -26,7 +26,7 @@ internal static class NodeProblems
         }
     }
 
-    /// <summary>As this manager sees it, which may be the one that is cut off.</summary>
+    /// <summary>The view of this manager, which may itself be the partitioned one.</summary>
     public static Problem OfQuorum(StateSnapshot state, GroupStatus group)
     {
         var missing = group.Members.Where(member => member is { Votes: true, IsReachable: false })
@@ -45,7 +45,7 @@ internal static class NodeProblems
         "it connects with the same identity, and is refused",
         $"on the host at {node.CloneAddress}, run swarmnet leave --force")) with { MayBeTransient = false };
 
-    /// <summary>A worker that has left, or was drained for maintenance, is not missed.</summary>
+    /// <summary>A worker that has left, or was drained for maintenance, is not reported.</summary>
     private static IEnumerable<Problem> OfAbsent(Node node, GroupStatus group)
     {
         var isManager = group.MemberOf(node.Id) is not null;
@@ -63,8 +63,8 @@ internal static class NodeProblems
     private static IEnumerable<Problem> OfReady(Node node, GroupStatus group)
     {
         var (name, labels) = (node.Description.Hostname, node.Description.EngineLabels);
-        if (node.Spec.Role == NodeRole.Manager && group.Margin >= 0
-            && group.MemberOf(node.Id) is not { Votes: true, IsReachable: true } and var member)
+        var member = group.MemberOf(node.Id);
+        if (node.Spec.Role == NodeRole.Manager && group.Margin >= 0 && member is not { Votes: true, IsReachable: true })
             yield return Problem.Of(ProblemKind.Manager, node, new(Severity.Warn, "managers",
                 $"manager {name} cannot vote",
                 member is { IsReachable: false } ? $"it is unreachable: {member.Problem}" : "it lacks the Raft log",
@@ -85,7 +85,6 @@ internal static class NodeProblems
             yield return Problem.Of(ProblemKind.Memory, node, pressure);
     }
 
-    /// <summary>In a cluster that uses networks.</summary>
     private static IEnumerable<Problem> OfNetworking(Node node, NodeNetworking networking)
     {
         var name = node.Description.Hostname;

@@ -11,7 +11,7 @@ internal static class PlacementProblems
     public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now) =>
         state.Services.Values.Select(service => Of(state, service, now)).OfType<Problem>();
 
-    /// <summary>Only if the fix would move a task.</summary>
+    /// <summary>Reported only if a rebalance would move a task.</summary>
     private static Problem? Of(StateSnapshot state, Service service, DateTimeOffset now)
     {
         if (state.Nodes.Count < 2 || service.Spec.Mode.Kind != ModeKind.Replicated || state.ReplicasOf(service) < 2)
@@ -19,11 +19,12 @@ internal static class PlacementProblems
         var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete);
         if (wanted.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
             return null;
-        // The fix names the service, which also moves tasks that read host files.
-        if (wanted.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
-                .Any(task => LocalData.Has(state, task))
-            || MoveObstacle.Of(state, service, withLocalData: true) is not null
-            || Rebalancer.Plan(state, new([service], int.MaxValue, WithLocalData: true), now).Moves.IsEmpty)
+        // The suggested command names the service, so it would also move tasks that read host files.
+        var hasLocalData = wanted.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
+            .Any(task => LocalData.Has(state, task));
+        if (hasLocalData || MoveObstacle.Of(state, service, withLocalData: true) is not null)
+            return null;
+        if (Rebalancer.Plan(state, new([service], int.MaxValue, WithLocalData: true), now).Moves.IsEmpty)
             return null;
         var (node, arguments) = (state.Node(only)?.Description.Hostname, ServiceProblems.ArgumentsOf(service));
         return Problem.Of(ProblemKind.Placement, service, new(Severity.Warn, ServiceProblems.Check,

@@ -14,7 +14,7 @@ namespace Orchestrator.Manager.Problems;
 /// <param name="IsServed">the route still works</param>
 internal sealed record RouteProblem(string Status, string Cause, string Remedy, bool IsServed = false)
 {
-    /// <summary>Null if it follows from <see cref="IsServed"/>.</summary>
+    /// <summary>Null if the consequence follows from <see cref="IsServed"/>.</summary>
     public string? Consequence { get; init; }
 
     public string Message => $"{Cause}: {Remedy}";
@@ -23,7 +23,7 @@ internal sealed record RouteProblem(string Status, string Cause, string Remedy, 
 /// <summary>Whether the routes of a service can serve requests, as far as the state shows it. Pure.</summary>
 internal sealed class RouteHealth
 {
-    /// <summary>For each table of nodes: by route, the nodes that report it as failing.</summary>
+    /// <summary>A cache per node table: the hostnames of the nodes that report each route as failing.</summary>
     private static readonly ConditionalWeakTable<SortedMap<Node>, ILookup<string, string>> FailingNodes = [];
 
     private readonly StateSnapshot _state;
@@ -51,15 +51,24 @@ internal sealed class RouteHealth
 
     private string SetPort => $"set the port with swarmnet service update --domain-port PORT {Name}";
 
-    public int[] PortsOf(HttpRoute route) =>
-        route.RedirectTo.Length > 0 ? []
-        : route.Port > 0 ? [route.Port]
-        : _ports.Length > 0 ? [.. _ports.Distinct().Order()]
-        : TargetPorts.Declared(_service.Spec) is > 0 and var declared ? [declared]
-        : [];
+    public int[] PortsOf(HttpRoute route)
+    {
+        if (route.RedirectTo.Length > 0)
+            return [];
+        if (route.Port > 0)
+            return [route.Port];
+        if (_ports.Length > 0)
+            return [.. _ports.Distinct().Order()];
+        var declared = TargetPorts.Declared(_service.Spec);
+        return declared > 0 ? [declared] : [];
+    }
 
-    public int ReadyTasksOf(HttpRoute route) =>
-        route.RedirectTo.Length > 0 ? 0 : route.Port > 0 ? _ready.Length : _ports.Length;
+    public int ReadyTasksOf(HttpRoute route)
+    {
+        if (route.RedirectTo.Length > 0)
+            return 0;
+        return route.Port > 0 ? _ready.Length : _ports.Length;
+    }
 
     public RouteProblem? OfBackend(HttpRoute route)
     {
@@ -76,15 +85,18 @@ internal sealed class RouteHealth
             return new(RouteDto.AuthenticationUnavailable, "requests that need a login get 503", problem);
         if (_state.IsIdle(_service))
             return null;
-        if (ReadyTasksOf(route) > 0)
-            return (route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec)
-                ? OfExposedPort()
-                : OfDeclaredPort(route))
-                ?? OfRequests(route);
+        if (ReadyTasksOf(route) == 0)
+            return OfNoReadyTask(route);
+        var isDetected = route.Port == 0 && TargetPorts.NeedsDetection(_service.Spec);
+        return (isDetected ? OfExposedPort() : OfDeclaredPort(route)) ?? OfRequests(route);
+    }
+
+    private RouteProblem OfNoReadyTask(HttpRoute route)
+    {
         if (_ready.Length == 0 && HasTasksWithoutNetwork())
             return new(RouteDto.NoReadyTask, "the tasks were started by an older version of swarmnet, and are not on "
                 + "the ingress network", $"replace them with swarmnet service update --force {Name}");
-        // A task of an update is not ready before its port is clear.
+        // During an update, a task does not become ready until its port is known.
         var listening = route.Port > 0 || !TargetPorts.NeedsDetection(_service.Spec) ? [] : ListeningPorts();
         if (listening.Length > 1)
             return new(RouteDto.PortAmbiguous, $"the tasks listen on ports {string.Join(", ", listening)}", SetPort);
@@ -140,7 +152,7 @@ internal sealed class RouteHealth
                 : $"; to undo the last update, run swarmnet service rollback {Name}"));
     }
 
-    /// <summary>A version that did not know the label stored it without moving the tasks.</summary>
+    /// <summary>An older version stored the domain label without moving the tasks to the ingress network.</summary>
     private bool HasTasksWithoutNetwork() => GatewayOptions.ChangesNetworks(_service.Spec)
         && _state.TasksOf(_service.Id).Values.Any(task => task.Revision == _service.TemplateRevision
             && task is { Desired: TaskState.Running, Status.State: TaskState.Running, Addresses.IsEmpty: true });
@@ -153,17 +165,19 @@ internal sealed class RouteHealth
             .Distinct().Order(),
     ];
 
-    private RouteProblem? OfDeclaredPort(HttpRoute route) => _ready.All(task =>
-        task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
-        && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(_state, task)))
-            ? new(
-                RouteDto.WrongPort,
-                $"the route leads to port {PortsOf(route)[0]}, but the tasks were seen listening only on "
-                    + string.Join(", ", _ready[0].Status.Detected!.Listening),
-                route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPort)
-            : null;
+    private RouteProblem? OfDeclaredPort(HttpRoute route) => _ready.All(task => ListensElsewhere(task, route))
+        ? new(
+            RouteDto.WrongPort,
+            $"the route leads to port {PortsOf(route)[0]}, but the tasks were seen listening only on "
+            + string.Join(", ", _ready[0].Status.Detected!.Listening),
+            route.Port > 0 ? $"correct the port in the route of service {Name}" : SetPort)
+        : null;
 
-    /// <summary>A program that is configured for another port than its image exposes.</summary>
+    private bool ListensElsewhere(ServiceTask task, HttpRoute route) =>
+        task.Status.Detected is { Listening.Length: > 0 and < DetectedPorts.MaxListening } detected
+        && !detected.Listening.Contains(route.Port > 0 ? route.Port : TargetPorts.Of(_state, task));
+
+    /// <summary>Detects a program that listens on a different port than its image exposes.</summary>
     private RouteProblem? OfExposedPort() => _ready.Select(task => task.Status.Detected).All(detected =>
         detected is { Exposed: > 0, Listening.IsEmpty: false } && !detected.Listening.Contains(detected.Exposed))
         && _ready[0].Status.Detected is { } first

@@ -7,7 +7,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Services that lack replicas or keep crashing. Pure; one instance for each list.</summary>
+/// <summary>Finds services that lack replicas or keep crashing. Pure; create one instance per evaluation.</summary>
 internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 {
     /// <summary>A task may pull its image, wait for its dependencies and start for this long.</summary>
@@ -21,7 +21,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     public const string Check = "services";
 
-    /// <summary>Each explanation examines every node.</summary>
+    /// <summary>Limits the cost: each explanation examines every node.</summary>
     private const int MaxExplained = 20;
 
     private Explainer? _explainer;
@@ -51,10 +51,10 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
 
     private Problem? OfReplicas(Service service)
     {
-        // Each run of a failing job would open the problem again.
+        // Otherwise each run of a failing job would open the problem again.
         if (service.Job?.Runs.LastOrDefault(run => !run.IsOpen) is { Outcome: JobOutcome.Failed })
             return null;
-        // The node of a global task has a problem of its own.
+        // A global task on a lost node is ignored, because the node is reported separately.
         var wanted = state.TasksOf(service.Id).Values.Where(task =>
             task.Desired <= TaskState.Complete && !(task.OnlyNode is not null && NodeFitness.IsLost(state, task)));
         var crashLoop = wanted.Select(CrashLoopOf).FirstOrDefault(reason => reason is not null)
@@ -65,21 +65,25 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         var stuck = slots.Where(slot => !slot.Any(Serves)).SelectMany(slot => slot).FirstOrDefault(IsStuck);
         var lacksTasks = slots.Count < expected && now - service.Meta.UpdatedAt >= StartLimit
             && !state.TasksOf(service.Id).Values.Any(VolumeHolds.HasStopped);
-        if (crashLoop is null && (ready >= expected || (stuck is null && !lacksTasks)))
+        var isDegraded = ready < expected && (stuck is not null || lacksTasks);
+        if (crashLoop is null && !isDegraded)
             return null;
 
         var finding = crashLoop is not null
             ? new Finding(Severity.Warn, Check, $"service {NameOf(service)} is in a crash loop",
                 InertText.Of(crashLoop), RepairOf(service))
-            : new Finding(Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
-                InertText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
-                stuck is null ? Explain(service) : RemedyOf(service, stuck));
+            : OfMissingReplicas(service, ready, expected, stuck);
         return Problem.Of(ProblemKind.Service, service, finding) with { IsCritical = ready == 0 };
     }
 
+    private Finding OfMissingReplicas(Service service, int ready, int expected, ServiceTask? stuck) => new(
+        Severity.Warn, Check, $"service {NameOf(service)} has {ready} of {expected} replicas ready",
+        InertText.Of(stuck is null ? "no tasks were created for the others" : CauseOf(stuck)),
+        stuck is null ? Explain(service) : RemedyOf(service, stuck));
+
     private bool Serves(ServiceTask task) => task.Status.Serves && !NodeFitness.IsLost(state, task);
 
-    /// <summary>For a task that does not serve: false if it is on its way, or was meant to stop.</summary>
+    /// <summary>Classifies a task that does not serve: false if it is still starting, or was meant to stop.</summary>
     private bool IsStuck(ServiceTask task)
     {
         if (task.Status.State == TaskState.Complete && Restarts.IsLast(state, task))
@@ -87,9 +91,7 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
                 && (GatewayOptions.Domains.IsSet(server.Spec) || !server.IngressPorts.IsEmpty);
         if (NodeFitness.IsLost(state, task) || task.Status.State.IsTerminal() || task.Restart is { Failures: > 0 })
             return true;
-        // A backup, restore or move has limits and problems of its own.
-        if (task.Suspension is not null || task.IsIsolated || VolumeHolds.HasStopped(task)
-            || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeHeld(task)))
+        if (WaitsForVolumeOperation(task))
             return false;
         if (state.IsUnplaced(task) && task.Status.Error.Length > 0)
             return true;
@@ -102,6 +104,11 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         return age >= (FailureCauses.IsDegraded(task) ? ReadinessLimit : StartLimit);
     }
 
+    /// <summary>A backup, restore or move reserves (holds) a volume, and has its own timeouts and problems.</summary>
+    private bool WaitsForVolumeOperation(ServiceTask task) =>
+        task.Suspension is not null || task.IsIsolated || VolumeHolds.HasStopped(task)
+        || (state.IsUnplaced(task) && VolumeHolds.Interrupts(state, task) && IsAnyVolumeHeld(task));
+
     private bool IsAnyVolumeHeld(ServiceTask task) =>
         state.In(state.SpecOf(task).Namespace).Volumes.Values.Any(copy => copy.Hold is not null);
 
@@ -113,13 +120,14 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
         if (!FailureCauses.IsDegraded(task))
             return null;
         var name = FailureCauses.ContainerOf(task);
-        var restarts = task.Status.Containers.FirstOrDefault(one => one.Name == name)?.Restarts ?? task.Status.Restarts;
+        var restarts = task.Status.Containers.FirstOrDefault(container => container.Name == name)?.Restarts
+            ?? task.Status.Restarts;
         return restarts >= Defaults.CrashLoopFailures
             ? $"a container of {state.NameOf(task)} was restarted {restarts} times: {task.Status.Error}"
             : null;
     }
 
-    /// <summary>A task that runs for a while before each crash has no failures in a row.</summary>
+    /// <summary>Detects a task that runs for a while before each crash, which resets its failure count.</summary>
     private string? SlowCrashLoopOf(Service service)
     {
         var crashed = state.TasksOf(service.Id).Values.Where(task =>
@@ -162,8 +170,9 @@ internal sealed class ServiceProblems(StateSnapshot state, DateTimeOffset now)
             return RepairOf(service);
         _explainer ??= new Explainer(state, now);
         var refusals = _explainer.Explain(state.Revision(service.Id, task.Revision)!, task).Refusals;
-        // The volume's node explains more than all the others, which merely lack the volume.
-        var refusal = refusals.OrderBy(one => one.Filter == "volumes").SelectMany(one => one.Shown).FirstOrDefault();
+        // Prefer the refusal of the volume's node: the other nodes merely lack the volume.
+        var refusal = refusals.OrderBy(group => group.Filter == "volumes").SelectMany(group => group.Shown)
+            .FirstOrDefault();
         return refusal is null
             ? Explain(service)
             : $"for node {refusal.Node.Description.Hostname}, {refusal.Remedy}; {Explain(service)}";

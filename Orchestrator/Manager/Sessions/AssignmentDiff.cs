@@ -13,12 +13,12 @@ namespace Orchestrator.Manager.Sessions;
 /// The tasks as last sent to a node's agent. A task's spec never changes and its status comes from the agent, so only
 /// the desired state, the suspension and the port detection can differ. The stop grace period is sent with them.
 /// </summary>
-/// <param name="Held">the tasks that were sent as running, regardless of their desired state</param>
+/// <param name="Held">the tasks whose stop is delayed: they were sent as running, whatever their desired state</param>
 internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> Held)
 {
     public static AssignmentView Nothing { get; } = new(TaskMap.Empty, []);
 
-    /// <summary>The cluster's level at that time. A higher one can change how running tasks are supervised.</summary>
+    /// <summary>The cluster's format level then. A higher level can change how running tasks are supervised.</summary>
     public int Level { get; init; }
 
     /// <summary>By task id; without the tasks that have <see cref="PortDetection.None"/>.</summary>
@@ -26,7 +26,8 @@ internal sealed record AssignmentView(TaskMap Tasks, ImmutableHashSet<string> He
 }
 
 /// <summary>A task's assignment is sent again when this changes.</summary>
-/// <param name="TrialRevision">the service's revision during a trial, which a corrected port must reach; else 0</param>
+/// <param name="TrialRevision">the service's revision while a new task is on trial (kept from traffic until it proves
+/// stable), so that a corrected port reaches the task; otherwise 0</param>
 internal readonly record struct PortWatch(PortDetection Mode, ulong TrialRevision)
 {
     public static ulong TrialRevisionOf(Service? service, ulong template) =>
@@ -39,7 +40,7 @@ internal sealed record AssignmentDelta(
 {
     public bool IsEmpty => Put.IsEmpty && Removed.IsEmpty;
 
-    /// <param name="last">number of the session's last set; 0 for none: the next one is complete</param>
+    /// <param name="last">the number of the session's last set; if 0, the next set is a complete one</param>
     /// <returns>null if there is nothing to send</returns>
     public AssignmentSet? ToSet(ulong last) => last > 0 && IsEmpty
         ? null
@@ -74,10 +75,11 @@ internal static class AssignmentDiff
         {
             var sent = StateToSend(view.Tasks.GetValueOrDefault(key), view.Held.Contains(key));
             var task = tasks.GetValueOrDefault(key);
-            var keepsRunning = task is not null && IsToStop(task) && isHeld(task.Id);
-            var hasChanged = outdated.Contains(key) || task?.Suspension != view.Tasks.GetValueOrDefault(key)?.Suspension
-                || task?.StartsAfter != view.Tasks.GetValueOrDefault(key)?.StartsAfter
-                || (task?.Suspension is not null && keepsRunning != view.Held.Contains(key));
+            var keepsRunning = task is not null && IsStopPending(task) && isHeld(task.Id);
+            var previous = view.Tasks.GetValueOrDefault(key);
+            var holdChanged = task?.Suspension is not null && keepsRunning != view.Held.Contains(key);
+            var hasChanged = outdated.Contains(key) || holdChanged
+                || task?.Suspension != previous?.Suspension || task?.StartsAfter != previous?.StartsAfter;
             held = keepsRunning ? held.Add(key) : held.Remove(key);
             if (task is null && sent is not null)
                 removed.Add(new TaskId(key));
@@ -85,9 +87,7 @@ internal static class AssignmentDiff
             {
                 var assignment = AssignedVolumes.AddTo(AssignmentOf(task!, state, node), task!, state);
                 var mustStop = desired < TaskState.Shutdown
-                    && ((isOlderAgent && NeedsNewerAgent(task!, state.SpecOf(task!), assignment.Restrictions))
-                        || (lacksPods && NeedsPods(task!, state.SpecOf(task!), state))
-                        || (lacksDrivers && NeedsDrivers(task!, state)));
+                    && IsUnsupported(task!, state, assignment.Restrictions, isOlderAgent, lacksPods, lacksDrivers);
                 put.Add(assignment with
                 {
                     Desired = mustStop ? TaskState.Shutdown : desired, DefersSuspension = keepsRunning,
@@ -98,8 +98,16 @@ internal static class AssignmentDiff
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
     }
 
-    /// <summary>A task whose suspension has begun has no connections left to wait for.</summary>
-    private static bool IsToStop(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) switch
+    /// <summary>Whether the task needs a feature that its agent lacks.</summary>
+    private static bool IsUnsupported(
+        ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool isOlderAgent, bool lacksPods,
+        bool lacksDrivers) =>
+        (isOlderAgent && NeedsNewerAgent(task, state.SpecOf(task), restrictions))
+        || (lacksPods && NeedsPods(task, state.SpecOf(task), state))
+        || (lacksDrivers && NeedsDrivers(task, state));
+
+    /// <summary>False once the task's suspension has begun: it has no connections left to drain.</summary>
+    private static bool IsStopPending(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) switch
     {
         SuspensionPhase.Stopping or SuspensionPhase.Stopped => false,
         _ => task.Desired > TaskState.Complete || task.Suspension is not null,
@@ -157,20 +165,28 @@ internal static class AssignmentDiff
     /// a task ends in any state. Other features have taken effect once the container starts.
     /// </summary>
     private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
+        NeedsPodsWhileRunning(spec)
+        || (task.Status.State is not (TaskState.Starting or TaskState.Running) && NeedsPodsToStart(spec, state));
+
+    private static bool NeedsPodsWhileRunning(ServiceSpec spec) =>
         spec.Template.Pod is not null || spec.Template.Container.HasFileVariables()
         || OptionRules.Active(spec).Any(
-            option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !ActsAtCreation(option))
-        || (task.Status.State is not (TaskState.Starting or TaskState.Running)
-            && (PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.HavePodFields(state, spec.Template)
-                || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods)));
+            option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !ActsAtCreation(option));
+
+    private static bool NeedsPodsToStart(ServiceSpec spec, StateSnapshot state) =>
+        PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.HavePodFields(state, spec.Template)
+        || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods);
 
     /// <summary>
-    /// A downgraded agent would wait for the values for ever. A started task ends only if it has variables, whose
-    /// values that agent would lack for probes.
+    /// A downgraded agent would wait forever for the values of driver secrets. A started task ends only if it has
+    /// secret variables, whose values that agent would lack for probes.
     /// </summary>
-    private static bool NeedsDrivers(ServiceTask task, StateSnapshot state) =>
-        state.SpecOf(task).Template is var template && DriverSecrets.Of(state, template).Any()
-        && (task.Status.State < TaskState.Starting || template.AnyContainer(static one => one.HasFileVariables()));
+    private static bool NeedsDrivers(ServiceTask task, StateSnapshot state)
+    {
+        var template = state.SpecOf(task).Template;
+        return DriverSecrets.Of(state, template).Any()
+            && (task.Status.State < TaskState.Starting || template.AnyContainer(static c => c.HasFileVariables()));
+    }
 
     private static bool ActsAtCreation(ServiceOption option) => ContainerOptions.All.Contains(option)
         || option == PodOptions.MainName || option == PodOptions.SharesPid || option == IdentityOptions.Subdomain;
@@ -194,7 +210,7 @@ internal static class AssignmentDiff
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            // An older leader would replace the task in the belief that its node has fenced it.
+            // An older leader would replace the task, wrongly assuming that its partitioned node has stopped it.
             ServiceLabels = state.Level >= Formats.DataSafety ? Exclusiveness.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,
@@ -212,7 +228,7 @@ internal static class AssignmentDiff
             HostPorts =
             [
                 .. ports.Where(port => port is { Mode: PublishMode.Host, PublishedEnd: 0 }
-                    // The scheduler has chosen a number for a task with addresses.
+                    // For a task with addresses, the scheduler has chosen the port number: see the grant.
                     && (port.Published > 0 || task.Addresses.IsEmpty)),
                 .. task.Grant?.Ports ?? [],
             ],

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Sessions.Networks;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
-/// Delays stopping tasks to which nodes may still route new connections. The stop is sent once all those nodes have
+/// Delays (holds) stopping tasks to which nodes may still route new connections. The stop is sent once those nodes have
 /// acknowledged the new routes, or have timed out. A node without a session is awaited too: its kernel keeps routing
 /// while its daemon restarts or renews its certificate.
 /// </summary>
@@ -39,7 +39,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             foreach (var node in MapDifference.Between(before.State.Nodes, next.State.Nodes))
                 if (!MaySend(node.After))
                     Release(held => held.Awaited.Remove(new NodeId(node.Key)) && held.Awaited.Count == 0);
-        foreach (var service in Leaving(before, next).GroupBy(task => task.Service))
+        foreach (var service in LeavingTasks(before, next).GroupBy(task => task.Service))
         {
             var nodes = AwaitedFor(service.Key, next).ToArray();
             if (nodes.Length == 0)
@@ -70,7 +70,7 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         while (true)
         {
             GiveUp();
-            if (NextEnd() is { } wait)
+            if (NextCheck() is { } wait)
                 await _added.WaitAsync(wait, ct);
             else
                 await _added.WaitAsync(ct);
@@ -80,19 +80,19 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     /// <summary>Stops waiting for the nodes that have timed out.</summary>
     public void GiveUp() => Release(held =>
     {
-        if (LeftOf(held) > TimeSpan.Zero)
+        if (TimeUntilCheck(held) > TimeSpan.Zero)
             return false;
-        held.Awaited.RemoveWhere(node => LeftFor(node, held) <= TimeSpan.Zero);
+        held.Awaited.RemoveWhere(node => TimeLeftFor(node, held) <= TimeSpan.Zero);
         if (held.Awaited.Count == 0)
             return true;
-        held.Patience = clock.GetElapsedTime(held.Since) + held.Awaited.Min(node => LeftFor(node, held));
+        held.MinWait = clock.GetElapsedTime(held.Since) + held.Awaited.Min(node => TimeLeftFor(node, held));
         return false;
     });
 
-    private TimeSpan LeftOf(HeldStop held) => held.Patience - clock.GetElapsedTime(held.Since);
+    private TimeSpan TimeUntilCheck(HeldStop held) => held.MinWait - clock.GetElapsedTime(held.Since);
 
     /// <summary>The node's remaining time. Its own timeout does not run while it has no session.</summary>
-    private TimeSpan LeftFor(NodeId node, HeldStop held)
+    private TimeSpan TimeLeftFor(NodeId node, HeldStop held)
     {
         var all = LongestLimit - clock.GetElapsedTime(held.Since);
         var own = sessions.Find(node) is { } session
@@ -101,10 +101,10 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
         return all < own ? all : own;
     }
 
-    private TimeSpan? NextEnd()
+    private TimeSpan? NextCheck()
     {
         lock (_gate)
-            return _stops.Count == 0 ? null : _stops.Min(LeftOf);
+            return _stops.Count == 0 ? null : _stops.Min(TimeUntilCheck);
     }
 
     private void Release(Func<HeldStop, bool> isOver)
@@ -124,15 +124,17 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     }
 
     /// <summary>Tasks that have just stopped serving. They keep running until their node receives the stop.</summary>
-    private static IEnumerable<RoutedTask> Leaving(RouteTable? before, RouteTable next) =>
+    private static IEnumerable<RoutedTask> LeavingTasks(RouteTable? before, RouteTable next) =>
         MapDifference.Between((before?.Routes ?? Routes.None).Services, next.Routes.Services)
             .Where(service => service.After is not null)
             .SelectMany(service => MapDifference.Between(
                 (service.Before ?? ServiceRoutes.None).Tasks, service.After!.Tasks))
-            // A task missing from the previous table may get traffic: after an election, or when its node comes back.
-            .Where(task => task.After is { Serves: false }
-                && (task.Before?.Serves ?? next.State.Task(task.After.Id)!.Status.State == TaskState.Running))
+            .Where(task => task.After is { Serves: false } && WasServing(task.Before, task.After, next))
             .Select(task => task.After!);
+
+    /// <summary>A task missing from the previous table may get traffic, as after an election or a reconnect.</summary>
+    private static bool WasServing(RoutedTask? before, RoutedTask after, RouteTable next) =>
+        before?.Serves ?? next.State.Task(after.Id)!.Status.State == TaskState.Running;
 
     /// <summary>Nodes that may still send to tasks of the service.</summary>
     private static IEnumerable<NodeId> AwaitedFor(ServiceId id, RouteTable table)
@@ -149,14 +151,14 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
     /// <summary>The held tasks of one service.</summary>
     private sealed class HeldStop(ulong version, long since, HashSet<NodeId> awaited)
     {
-        /// <summary>The version of the first table in which the tasks no longer serve.</summary>
+        /// <summary>The version of the first table in which the tasks no longer receive traffic.</summary>
         public ulong Version => version;
 
-        /// <summary>A timestamp of the clock.</summary>
+        /// <summary>The clock's timestamp when the delay began.</summary>
         public long Since => since;
 
         /// <summary>No node times out before this much time has elapsed; then each node's timeout is checked.</summary>
-        public TimeSpan Patience { get; set; } = Limit;
+        public TimeSpan MinWait { get; set; } = Limit;
 
         /// <summary>The nodes that may still route to the tasks.</summary>
         public HashSet<NodeId> Awaited => awaited;

@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>The nodes that have missed heartbeats.</summary>
 /// <param name="Suspects">nodes that get no new tasks from now on</param>
-/// <param name="Fenced">nodes that must have stopped their exclusive tasks by now</param>
+/// <param name="Fenced">nodes whose lease has expired, so that they must have stopped their exclusive tasks</param>
 internal sealed record LivenessVerdict(
     ImmutableArray<NodeId> Suspects, ImmutableArray<NodeId> Lost, ImmutableArray<NodeId> Fenced);
 
@@ -25,7 +25,7 @@ internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastBeat> LastSe
     /// <summary>When this manager last resumed after a stall. Its own stall must not count against the nodes.</summary>
     public DateTimeOffset ResumedAt { get; init; }
 
-    /// <summary>Several nodes timed out and at most one is left: see <see cref="NodeLiveness.Listen"/>.</summary>
+    /// <summary>Several nodes timed out and at most one responds: see <see cref="NodeLiveness.Listen"/>.</summary>
     public bool IsAlone { get; init; }
 
     /// <summary>Id of this manager's own node; empty when unknown.</summary>
@@ -40,8 +40,8 @@ internal static class NodeLiveness
     /// </summary>
     private const int FirstContactFactor = 2;
 
-    /// <summary>Heartbeat periods after which a node counts as silent.</summary>
-    private const double BeatsOfSilence = 1.5;
+    /// <summary>Heartbeat periods after which a node counts as unresponsive.</summary>
+    private const double OverduePeriods = 1.5;
 
     /// <summary>
     /// Added to the timeout while this manager may be partitioned. An unplugged cable or a rebooting switch usually
@@ -56,7 +56,7 @@ internal static class NodeLiveness
     private static readonly TimeSpan OwnNodeGrace = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Detects problems on the manager's own side. If several nodes go silent together and only the manager's own is
+    /// Detects problems on the manager's own side. If several nodes time out together and only the manager's own is
     /// left, the manager is probably partitioned, so it extends the timeouts. When heartbeats resume, all nodes get
     /// the first-contact timeout again. This affects only a single manager: with several, it would lose leadership.
     /// The timeouts also start only with the first heartbeat from any node, which can be slow on a busy host.
@@ -65,21 +65,21 @@ internal static class NodeLiveness
     {
         if (beats.LastSeen.Count == 0 && now < beats.StartedAt + Grace)
             return beats with { ResumedAt = now };
-        var silence = state.SilenceLimits.Heartbeat * BeatsOfSilence;
-        // The own agent's heartbeats cross no network. If they are late, this process is too slow to judge others.
-        if (beats.LastSeen.TryGetValue(beats.Self, out var own) && own.At + silence <= now && now < own.At + Grace)
+        var timeout = state.SilenceLimits.Heartbeat * OverduePeriods;
+        // The local agent's heartbeats cross no network. If they are late, this process itself is too slow.
+        if (beats.LastSeen.TryGetValue(beats.Self, out var own) && own.At + timeout <= now && now < own.At + Grace)
             return beats with { ResumedAt = now };
-        var (heard, silent) = (0, 0);
+        var (responsive, overdue) = (0, 0);
         foreach (var node in state.Nodes.Values.Where(node => !node.IsDown))
         {
-            if (beats.LastSeen.GetValueOrDefault(node.Key).HasHungUp || !IsSilentFor(silence, node, beats, now))
-                heard++;
+            if (beats.LastSeen.GetValueOrDefault(node.Key).HasHungUp || !IsOverdue(timeout, node, beats, now))
+                responsive++;
             else
-                silent++;
-            if (heard > 1)
+                overdue++;
+            if (responsive > 1)
                 return beats.IsAlone ? beats with { IsAlone = false, ResumedAt = now } : beats;
         }
-        return beats with { IsAlone = beats.IsAlone || silent > 1 };
+        return beats with { IsAlone = beats.IsAlone || overdue > 1 };
     }
 
     public static LivenessVerdict Judge(StateSnapshot state, HeartbeatLog beats, DateTimeOffset now)
@@ -107,13 +107,13 @@ internal static class NodeLiveness
         if (node.Status is not { State: NodeState.Down, IsFenced: false, HasNoDaemon: false }
             || !node.Description.Abilities.HasFlag(AgentAbilities.ProbesAndFencing))
             return false;
-        var heard = beats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : beats.StartedAt;
-        if (heard + Exclusiveness.Lease + Exclusiveness.Margin > now)
+        var lastContact = beats.LastSeen.TryGetValue(node.Key, out var last) ? last.At : beats.StartedAt;
+        var leaseEnd = lastContact + Exclusiveness.Lease + Exclusiveness.Margin;
+        if (leaseEnd > now)
             return false;
         var exclusive = state.TasksOn(node.Id).Values.Where(task => task.Status.State.HoldsResources()
             && ServiceOptions.Exclusive.Of(state.SpecOf(task))).ToArray();
-        return exclusive.Length > 0 && heard + Exclusiveness.Lease + Exclusiveness.Margin
-            + exclusive.Max(task => LongestGraceOf(state, task.ServiceId)) <= now;
+        return exclusive.Length > 0 && leaseEnd + exclusive.Max(task => LongestGraceOf(state, task.ServiceId)) <= now;
     }
 
     /// <summary>The node may not have received an update that shortened the grace period.</summary>
@@ -129,13 +129,13 @@ internal static class NodeLiveness
         var time = mayRestart ? Defaults.DaemonRestart : limits.Down;
         if (node.Key == beats.Self)
             time += OwnNodeGrace;
-        return IsSilentFor(beats.IsAlone ? time + Grace : time, node, beats, now);
+        return IsOverdue(beats.IsAlone ? time + Grace : time, node, beats, now);
     }
 
     public static bool IsSuspect(Node node, HeartbeatLog beats, SilenceLimits limits, DateTimeOffset now) =>
-        node.IsReady && IsSilentFor(limits.Suspect, node, beats, now);
+        node.IsReady && IsOverdue(limits.Suspect, node, beats, now);
 
-    private static bool IsSilentFor(TimeSpan time, Node node, HeartbeatLog beats, DateTimeOffset now)
+    private static bool IsOverdue(TimeSpan time, Node node, HeartbeatLog beats, DateTimeOffset now)
     {
         if (beats.LastSeen.TryGetValue(node.Key, out var last))
             return last.At >= beats.ResumedAt
@@ -156,7 +156,7 @@ internal sealed partial class LivenessLoop(
     /// <summary>Makes changed settings take effect soon, even with a long heartbeat period.</summary>
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>While the manager's own node is the only one. It is judged only after much longer times.</summary>
+    /// <summary>The pause while the manager's own node is the only one, whose timeouts are much longer.</summary>
     private static readonly TimeSpan SingleNodePause = TimeSpan.FromSeconds(10);
 
     private readonly Signal _nodesChanged = new(context.Time);
@@ -174,22 +174,17 @@ internal sealed partial class LivenessLoop(
             Former = context.Store.Current.Nodes.Keys.ToFrozenSet(StringComparer.Ordinal),
             Self = context.Self,
         };
-        // Each round judges by the moment at which it was due, so a stall anywhere in the loop is discounted.
+        // Each round uses the time at which it was due, so that a stall anywhere in the loop is discounted.
         var now = sessions.Now;
-        for (var known = Limits; ;)
+        for (var previous = Limits; ;)
         {
             var state = context.Store.Current;
             // Nodes use the old heartbeat period until they receive the new one.
-            if (Limits.Down < known.Down)
+            if (Limits.Down < previous.Down)
                 beats = beats with { ResumedAt = sessions.Now };
-            known = Limits;
+            previous = Limits;
             beats = NodeLiveness.Listen(state, beats, now);
-            var verdict = NodeLiveness.Judge(state, beats, now);
-            await Task.WhenAll([
-                .. verdict.Suspects.Select(node => SuspectAsync(node, beats, ct)),
-                .. verdict.Lost.Select(node => ExpireAsync(node, beats, ct)),
-                .. verdict.Fenced.Select(node => FenceAsync(node, beats, ct)),
-            ]);
+            await ApplyAsync(NodeLiveness.Judge(state, beats, now), beats, ct);
             ForgetRemoved(state);
             await AfterCheck(ct);
             if (IsSingleNode)
@@ -214,13 +209,19 @@ internal sealed partial class LivenessLoop(
         }
     }
 
+    private Task ApplyAsync(LivenessVerdict verdict, HeartbeatLog beats, CancellationToken ct) => Task.WhenAll([
+        .. verdict.Suspects.Select(node => SuspectAsync(node, beats, ct)),
+        .. verdict.Lost.Select(node => ExpireAsync(node, beats, ct)),
+        .. verdict.Fenced.Select(node => FenceAsync(node, beats, ct)),
+    ]);
+
     private void ForgetRemoved(StateSnapshot state)
     {
         // Only this method removes entries, so an equal count means the same nodes.
         var count = sessions.LastSeen.Count;
         if (ReferenceEquals(_compared.Nodes, state.Nodes) && _compared.Count == count)
             return;
-        var removed = sessions.LastSeen.Select(sign => sign.Key).Where(key => !state.Nodes.ContainsKey(key)).ToArray();
+        var removed = sessions.LastSeen.Select(pair => pair.Key).Where(key => !state.Nodes.ContainsKey(key)).ToArray();
         foreach (var node in removed)
             sessions.Forget(new NodeId(node));
         _compared = removed.Length == 0 ? (state.Nodes, count) : default;
@@ -254,10 +255,10 @@ internal sealed partial class LivenessLoop(
 
     /// <param name="mark">takes the node, whether it closed its session, and the current time</param>
     private Task<bool> TryMarkAsync(
-        NodeId id, Func<Node, bool> isSilent, Func<Node, bool, DateTimeOffset, Node?> mark, CancellationToken ct) =>
+        NodeId id, Func<Node, bool> isOverdue, Func<Node, bool, DateTimeOffset, Node?> mark, CancellationToken ct) =>
         TryChangeAsync(
             id,
-            node => isSilent(node)
+            node => isOverdue(node)
                 ? mark(node, sessions.LastSeen.GetValueOrDefault(id.Value).HasHungUp, context.Now)
                 : null,
             ct);

@@ -23,10 +23,10 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     private AssignmentView _view = AssignmentView.Nothing;
     private ulong _setNumber;
 
-    /// <summary>The inputs of the last comparison. The row is the one from before the write.</summary>
+    /// <summary>The inputs of the last write of the node, including the stored node from before that write.</summary>
     private (Node? Row, NodeDescription? Description, int Level) _written;
 
-    /// <summary>As last sent.</summary>
+    /// <summary>The settings that were sent last.</summary>
     public SessionSettings Settings { get; private set; } = context.SettingsOf(session.Node);
 
     public bool IsDescribed => _hello.Task.IsCompleted;
@@ -115,8 +115,9 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         var row = state.Node(session.Node);
         var needsNumber = row is { Number: 0 } && description.Networking is not null && state.Level >= Formats.Networks;
         // Most wake-ups do not concern the stored node.
-        if (!needsNumber && ReferenceEquals(row, _written.Row) && ReferenceEquals(description, _written.Description)
-            && state.Level == _written.Level)
+        var isUnchanged = ReferenceEquals(row, _written.Row) && ReferenceEquals(description, _written.Description)
+            && state.Level == _written.Level;
+        if (!needsNumber && isUnchanged)
             return;
         if (row is { Status.State: NodeState.Unknown } && context.IsSilent(session.Node))
             return;

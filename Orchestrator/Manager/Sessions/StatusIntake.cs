@@ -34,7 +34,7 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private readonly Channel<Reported> _queue =
         Channel.CreateBounded<Reported>(new BoundedChannelOptions(QueueLimit) { SingleReader = true });
 
-    /// <summary>The tasks that <see cref="LeaderTrials"/> holds.</summary>
+    /// <summary>The running tasks that <see cref="LeaderTrials"/> still stores as starting.</summary>
     private readonly HashSet<TaskId> _onTrial = [];
 
     private int _reportedWaiting;
@@ -68,13 +68,19 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
             ReportWaiting(_queue.Reader.Count);
             if (batch.Any(IsLeaseRenewal))
                 await ConfirmLeadershipAsync(ct);
-            foreach (var last in batch.Where(item => !IsLeaseRenewal(item) || MayRenew(item.Session.Node))
-                .GroupBy(item => item.Session).Select(group => group.Last()))
-                last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
+            SendReceipts(batch);
         }
     }
 
-    /// <summary>Ends trials meanwhile. In another loop, that could overwrite a newer report.</summary>
+    /// <summary>Acknowledges each session's last report, which covers its earlier ones.</summary>
+    private void SendReceipts(List<Reported> batch)
+    {
+        var acknowledged = batch.Where(item => !IsLeaseRenewal(item) || MayRenew(item.Session.Node));
+        foreach (var last in acknowledged.GroupBy(item => item.Session).Select(group => group.Last()))
+            last.Session.TrySend(new StatusReceipt { Number = last.Report.Number });
+    }
+
+    /// <summary>Also completes trials while it waits. A separate loop could overwrite a newer report.</summary>
     private async Task<bool> WaitForReportsAsync(CancellationToken ct)
     {
         var arrival = _queue.Reader.WaitToReadAsync(ct).AsTask();
@@ -102,7 +108,9 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private static TimeSpan IntervalOf(int nodes)
     {
         var wanted = IntervalPerNode * nodes;
-        return wanted < MinInterval ? MinInterval : wanted > MaxInterval ? MaxInterval : wanted;
+        if (wanted < MinInterval)
+            return MinInterval;
+        return wanted > MaxInterval ? MaxInterval : wanted;
     }
 
     /// <summary>An empty report is a lease renewal: exclusive tasks keep running only if it is acknowledged.</summary>
@@ -264,7 +272,7 @@ internal static class StatusDecision
     private static bool AgentsMayReport(TaskState state) =>
         state is (>= TaskState.Accepted and <= TaskState.Rejected) or TaskState.Orphaned && Enum.IsDefined(state);
 
-    /// <param name="level">fields that older managers cannot store are cleared</param>
+    /// <summary>Truncates long values, and clears the fields that the cluster's format level cannot store.</summary>
     private static TaskStatus Limited(TaskStatus status, int level) => status with
     {
         Notice = level < Formats.Images ? "" : Limited(status.Notice),
@@ -287,8 +295,8 @@ internal static class StatusDecision
         Ports = status.Ports.Length <= MaxPorts ? status.Ports : status.Ports[..MaxPorts],
         Containers = level < Formats.Pods || status.Containers.IsEmpty ? [] :
         [
-            .. status.Containers.Where(one => Enum.IsDefined(one.State)).Take(TaskContainers.MaxPodContainers)
-                .Select(one => one with { Name = Limited(one.Name), ContainerId = Limited(one.ContainerId) }),
+            .. status.Containers.Where(entry => Enum.IsDefined(entry.State)).Take(TaskContainers.MaxPodContainers)
+                .Select(entry => entry with { Name = Limited(entry.Name), ContainerId = Limited(entry.ContainerId) }),
         ],
         Detected = level < Formats.Gateway || status.Detected is not { } detected ? null : new DetectedPorts
         {

@@ -5,11 +5,14 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Backups;
 
-/// <summary>One restic stream. The operation is cancelled when the stream ends or the lease expires.</summary>
+/// <summary>
+/// Runs one backup or restore operation for the leader, over a stream. The operation is cancelled when the stream ends,
+/// or when the leader sends no frame within the lease.
+/// </summary>
 internal sealed class ResticSession(
     ResticStreamRequest request, NodeStream stream, IVolumeRuntime? volumes, TimeProvider time) : IDisposable
 {
-    private readonly CancellationTokenSource _life = new();
+    private readonly CancellationTokenSource _cancellation = new();
     private readonly SemaphoreSlim _sending = new(1);
     private readonly Channel<ResticInput> _input = Channel.CreateBounded<ResticInput>(4);
     private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -18,28 +21,28 @@ internal sealed class ResticSession(
     /// <summary>Completes, without an exception, when restic has exited.</summary>
     public Task Completion => _completed.Task;
 
-    public void Cancel() => _life.CancelSoon();
+    public void Cancel() => _cancellation.CancelSoon();
 
     /// <param name="earlier">the completion of the run's previous stream</param>
     public async Task RunAsync(Task earlier, string home, string? searchPath, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, _life.Token);
-        using var working = CancellationTokenSource.CreateLinkedTokenSource(life.Token);
-        var (receiving, reporting) = (ReceiveAsync(life.Token), ReportAsync(working.Token, life.Token));
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, _cancellation.Token);
+        using var working = CancellationTokenSource.CreateLinkedTokenSource(lifetime.Token);
+        var (receiving, reporting) = (ReceiveAsync(lifetime.Token), ReportAsync(working.Token, lifetime.Token));
         try
         {
             await earlier;
-            var result = await ResultAsync(home, searchPath, life.Token);
+            var result = await ResultAsync(home, searchPath, lifetime.Token);
             await working.CancelAsync();
             await reporting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _input.Writer.TryComplete();
-            await SendAsync(new ResticReport { Result = result }, life.Token);
+            await SendAsync(new ResticReport { Result = result }, lifetime.Token);
             // Closing first could discard the result.
             await receiving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await Task.WhenAll(receiving, reporting).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _completed.SetResult();
         }
@@ -47,7 +50,7 @@ internal sealed class ResticSession(
 
     public void Dispose()
     {
-        _life.Dispose();
+        _cancellation.Dispose();
         _sending.Dispose();
     }
 
@@ -55,7 +58,7 @@ internal sealed class ResticSession(
     {
         try
         {
-            // A check has no limit of its own.
+            // A version check has no stall limit of its own.
             var stallLimit = request.StallLimit > TimeSpan.Zero ? request.StallLimit : ResticStreamRequest.Lease;
             var program = ResticProgram.Find(searchPath);
             var process = new ResticProcess(program, request.Access, home, stallLimit, time);
@@ -82,14 +85,19 @@ internal sealed class ResticSession(
         }
     }
 
-    /// <summary>For a bucket in the host name, restic reports a wrong password or a missing key.</summary>
-    private string AddressHint() => request.Operation is ResticOperation.Prepare or ResticOperation.List
-        && request.Access.Location.StartsWith("s3:", StringComparison.Ordinal)
-        && Uri.TryCreate(request.Access.Location[3..], UriKind.Absolute, out var url)
-        && url.HostNameType == UriHostNameType.Dns && url.Host.Split('.') is [not "s3", _, _, ..] labels
+    /// <summary>A virtual-hosted S3 address makes restic misreport a wrong password or a missing key.</summary>
+    private string AddressHint()
+    {
+        var opensRepository = request.Operation is ResticOperation.Prepare or ResticOperation.List;
+        if (!opensRepository || !request.Access.Location.StartsWith("s3:", StringComparison.Ordinal))
+            return "";
+        if (!Uri.TryCreate(request.Access.Location[3..], UriKind.Absolute, out var url))
+            return "";
+        return url.HostNameType == UriHostNameType.Dns && url.Host.Split('.') is [not "s3", _, _, ..] labels
             ? $". If {labels[0]} in the host name is the bucket, use the path-style address "
                 + $"s3:{url.Scheme}://{url.Authority[(labels[0].Length + 1)..]}/{labels[0]}{url.AbsolutePath}"
             : "";
+    }
 
     private async Task<ResticResult> ExecuteAsync(
         ResticRepository repository, ResticProgram program, CancellationToken ct) =>
@@ -128,7 +136,7 @@ internal sealed class ResticSession(
         if (request.Operation == ResticOperation.BackUpStopped
             && await Volumes.FindVolumeUserAsync(request.Volume!, ct) is { } user)
             throw new ResticException($"container {user} is using the volume: stop it, or use --consistency live");
-        await RequireOldFilesAsync(ct);
+        await RequireNotWipedAsync(ct);
         return await Volumes.LocateVolumeAsync(request.Volume!, ct)
             ?? throw new ResticException(
                 $"the volume is missing: see swarmnet volume ls{Namespaces.Flag(request.Access.Namespace)}");
@@ -138,10 +146,11 @@ internal sealed class ResticSession(
     {
         while (await _input.Reader.ReadAsync(ct) is { IsEnd: false } frame)
             await target.WriteAsync(frame.Data, ct);
-        await RequireOldFilesAsync(ct);
+        await RequireNotWipedAsync(ct);
     }
 
-    private async Task RequireOldFilesAsync(CancellationToken ct)
+    /// <summary>Fails if the volume was wiped and filled again since it last had data.</summary>
+    private async Task RequireNotWipedAsync(CancellationToken ct)
     {
         if (request.HadDataAt is not { } since || volumes is null)
             return;
@@ -166,7 +175,8 @@ internal sealed class ResticSession(
     private async Task SendOutputAsync(Stream source, CancellationToken ct)
     {
         var buffer = new byte[ResticStreamRequest.MaxDataBytes];
-        while (await source.ReadAsync(buffer, ct) is var count and > 0)
+        int count;
+        while ((count = await source.ReadAsync(buffer, ct)) > 0)
         {
             _meter.Steps = _meter.BytesDone += count;
             _meter.IsBlocked = true;
@@ -182,9 +192,9 @@ internal sealed class ResticSession(
             while (true)
             {
                 using var lease = new CancellationTokenSource(ResticStreamRequest.Lease, time);
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Token);
+                using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, lease.Token);
                 if (await FrameStream.ReadFrameAsync<ResticInput>(
-                    stream, ResticStreamRequest.MaxFrameBytes, either.Token) is not { } frame)
+                    stream, ResticStreamRequest.MaxFrameBytes, linked.Token) is not { } frame)
                     return;
                 if ((frame.IsEnd || !frame.Data.IsEmpty) && await _input.Writer.WaitToWriteAsync(ct))
                     _input.Writer.TryWrite(frame);

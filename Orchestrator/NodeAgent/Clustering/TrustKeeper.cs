@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Clustering;
 
-/// <summary>Keeps the node's trusted CAs as the leader instructs, and catches up after a missed CA rotation.</summary>
-/// <param name="replaced">called when the node has another identity</param>
+/// <summary>Reconciles the node's trusted CAs with the leader's settings, and catches up on missed rotations.</summary>
+/// <param name="replaced">called after the node's identity was replaced</param>
 /// <param name="issuerChanged">called when <see cref="AcceptsIssuerOf"/> may give another result</param>
 internal sealed partial class TrustKeeper(
     AgentContext agent, ManagerRoster roster, Action replaced, Action issuerChanged)
@@ -16,19 +16,19 @@ internal sealed partial class TrustKeeper(
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Joining.TrustKeeper");
     private readonly JoinClient _client = new(agent.Clock);
-    private readonly Signal _instructed = new(agent.Clock);
-    private readonly Signal _suspected = new(agent.Clock);
+    private readonly Signal _settingsChanged = new(agent.Clock);
+    private readonly Signal _mayHaveMissedRotation = new(agent.Clock);
     private readonly Lock _replacing = new();
-    private volatile TrustSettings? _wanted;
+    private volatile TrustSettings? _desired;
     private volatile string _issuer = "";
     private int _failedCatchUps;
 
-    /// <summary>Takes the settings of a live session. Stored settings may name a CA that is replaced by now.</summary>
+    /// <summary>Applies the settings of a live session. Stored settings may name a CA that was replaced.</summary>
     public void Take(TrustSettings? settings)
     {
-        _wanted = settings;
+        _desired = settings;
         Volatile.Write(ref _failedCatchUps, 0);
-        _instructed.Set();
+        _settingsChanged.Set();
     }
 
     /// <summary>
@@ -38,13 +38,13 @@ internal sealed partial class TrustKeeper(
     public void SessionFailed(Exception error)
     {
         var problem = PeerException.In(error)?.Problem;
-        if (problem == PeerProblem.WrongCluster || (agent.Identity.Current.Roots.Length > 1
-            && error is not SessionException && problem != PeerProblem.Unreachable))
-            _suspected.Set();
+        var isRotating = agent.Identity.Current.Roots.Length > 1;
+        var isBrokenConnection = error is not SessionException && problem != PeerProblem.Unreachable;
+        if (problem == PeerProblem.WrongCluster || (isRotating && isBrokenConnection))
+            _mayHaveMissedRotation.Set();
     }
 
-    public bool AcceptsIssuerOf(NodeIdentity identity) =>
-        _issuer is var issuer && (issuer.Length == 0 || issuer == identity.Tls.Issuer);
+    public bool AcceptsIssuerOf(NodeIdentity identity) => HasIssuer(identity, _issuer);
 
     /// <summary>Stores and uses the next identity, unless the one that it was derived from is outdated.</summary>
     /// <exception cref="IOException">it cannot be stored</exception>
@@ -64,25 +64,25 @@ internal sealed partial class TrustKeeper(
         return true;
     }
 
-    /// <summary>Until cancelled.</summary>
+    /// <summary>Applies each change of the trust settings, until cancelled.</summary>
     public async Task FollowAsync(CancellationToken ct)
     {
         while (true)
         {
-            await _instructed.WaitAsync(ct);
-            if (_wanted is { } wanted && !IsMet(wanted))
+            await _settingsChanged.WaitAsync(ct);
+            if (_desired is { } wanted && !IsApplied(wanted))
                 await Task.Delay(wanted.Spread * agent.Chance.Next(), agent.Clock, ct);
-            for (var failures = 1; !TryFollow(); failures++)
+            for (var failures = 1; !TryApply(); failures++)
                 await Task.Delay(Retry.Delay(failures, agent.Chance.Next()), agent.Clock, ct);
         }
     }
 
-    /// <summary>Until cancelled.</summary>
+    /// <summary>After a suspicious session failure, checks the managers for a missed rotation.</summary>
     public async Task CatchUpAsync(CancellationToken ct)
     {
         while (true)
         {
-            await _suspected.WaitAsync(ct);
+            await _mayHaveMissedRotation.WaitAsync(ct);
             foreach (var manager in roster.Known)
                 if (await TryCatchUpAsync(manager, LogLevel.Warning, ct))
                     break;
@@ -91,17 +91,23 @@ internal sealed partial class TrustKeeper(
         }
     }
 
-    private bool IsMet(TrustSettings wanted) => agent.Identity.Current is var identity
-        && HasRoots(identity, wanted) && (wanted.Issuer.Length == 0 || wanted.Issuer == identity.Tls.Issuer);
+    private bool IsApplied(TrustSettings wanted)
+    {
+        var identity = agent.Identity.Current;
+        return HasRoots(identity, wanted) && HasIssuer(identity, wanted.Issuer);
+    }
+
+    private static bool HasIssuer(NodeIdentity identity, string issuer) =>
+        issuer.Length == 0 || issuer == identity.Tls.Issuer;
 
     /// <summary>The issuer of the node's own certificate stays trusted until that certificate is replaced.</summary>
     private static bool HasRoots(NodeIdentity identity, TrustSettings wanted) =>
         identity.RootPems.ToHashSet(StringComparer.Ordinal).SetEquals(wanted.Roots.Add(identity.CaPem));
 
-    private bool TryFollow()
+    private bool TryApply()
     {
-        var (identity, wanted) = (agent.Identity.Current, _wanted);
-        if (wanted is not null && !IsMet(wanted) && !agent.Options.MayTrust(wanted.Roots))
+        var (identity, wanted) = (agent.Identity.Current, _desired);
+        if (wanted is not null && !IsApplied(wanted) && !agent.Options.MayTrust(wanted.Roots))
             return false;
         try
         {
@@ -125,7 +131,7 @@ internal sealed partial class TrustKeeper(
         return true;
     }
 
-    /// <summary>Follows missed CA rotations, if that manager proves them with this node's CA.</summary>
+    /// <summary>Applies missed CA rotations, if that manager proves them with a CA that this node trusts.</summary>
     /// <param name="refusal">the level at which a refusal is logged</param>
     public async Task<bool> TryCatchUpAsync(string manager, LogLevel refusal, CancellationToken ct)
     {
@@ -134,7 +140,7 @@ internal sealed partial class TrustKeeper(
         {
             if (CaCatchUp.Apply(identity, await _client.CatchUpAsync(manager, identity, ct)) is not { } next)
                 return false;
-            (_wanted, _issuer) = (null, ""); // they are from before the rotation
+            (_desired, _issuer) = (null, ""); // they are from before the rotation
             if (!TryReplace(identity, next))
                 return false;
             LogCaughtUp(manager);

@@ -120,10 +120,10 @@ public sealed partial record DiscoverySettings
                 throw new FormatException($"{name} must be the absolute path of a file");
     }
 
-    private void RequireTogether(string one, string other)
+    private void RequireTogether(string first, string second)
     {
-        if (Options.ContainsKey(one) != Options.ContainsKey(other))
-            throw new FormatException($"{one} and {other} must be set together");
+        if (Options.ContainsKey(first) != Options.ContainsKey(second))
+            throw new FormatException($"{first} and {second} must be set together");
     }
 
     private DiscoverySettings WithStore(string rest, int defaultPort)
@@ -159,11 +159,11 @@ public sealed partial record DiscoverySettings
         return [.. addresses.Distinct(StringComparer.Ordinal)];
     }
 
-    private static TimeSpan ParseTtl(string text) =>
-        TimeSpan.FromSeconds(DurationSyntax.ParseNanoseconds(text) / 1_000_000_000) is var ttl
-        && ttl >= MinTtl && ttl <= MaxTtl
-            ? ttl
-            : throw new FormatException("ttl must be from 10s to 1h");
+    private static TimeSpan ParseTtl(string text)
+    {
+        var ttl = TimeSpan.FromSeconds(DurationSyntax.ParseNanoseconds(text) / 1_000_000_000);
+        return ttl >= MinTtl && ttl <= MaxTtl ? ttl : throw new FormatException("ttl must be from 10s to 1h");
+    }
 
     [GeneratedRegex(@"^([a-z0-9][a-z0-9._-]{0,62}|dns\+srv)\z")]
     private static partial Regex SchemePattern();

@@ -21,7 +21,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private static readonly TimeSpan ShortDiskInterval = TimeSpan.FromSeconds(5);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.EngineMonitor");
-    private readonly Signal _suspected = new(agent.Clock);
+    private readonly Signal _refresh = new(agent.Clock);
     private readonly Lock _gate = new();
     private volatile VolumeRemovalResult[] _removals = [];
     private volatile string _memoryPressure = "";
@@ -38,7 +38,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     public void Suspect()
     {
         if (Current.RuntimeError.Length == 0)
-            _suspected.Set();
+            _refresh.Set();
     }
 
     /// <summary>The node's network description has changed.</summary>
@@ -61,7 +61,7 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
         TryReplace();
     }
 
-    /// <summary>The results go out with the next inventory, which no longer lists the removed volumes.</summary>
+    /// <summary>The results are sent with the next inventory, which no longer lists the removed volumes.</summary>
     public void ReportRemovals(VolumeRemovalResult[] results)
     {
         _removals = results;
@@ -107,12 +107,17 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     {
         while (true)
         {
-            var pause = Current.RuntimeError.Length > 0 ? RetryInterval
-                : storage.Disks.Current is { Pressure.Length: > 0 } or { Full.Length: > 0 } ? ShortDiskInterval
-                : agent.Options.DescribeInterval;
-            await _suspected.WaitAsync(pause, ct);
+            await _refresh.WaitAsync(PollInterval(), ct);
             await AskAsync(DescribeTimeout, ct);
         }
+    }
+
+    private TimeSpan PollInterval()
+    {
+        if (Current.RuntimeError.Length > 0)
+            return RetryInterval;
+        var isDiskShort = storage.Disks.Current is { Pressure.Length: > 0 } or { Full.Length: > 0 };
+        return isDiskShort ? ShortDiskInterval : agent.Options.DescribeInterval;
     }
 
     private void MeasureDisks()
@@ -186,6 +191,6 @@ internal sealed record EngineEvents
     /// <summary>The runtime responds again after an outage.</summary>
     public required Action Recovered { get; init; }
 
-    /// <summary>Called after each request that the runtime failed to answer.</summary>
+    /// <summary>Called after each request to which the runtime did not respond.</summary>
     public required Action<EngineOutage> Unavailable { get; init; }
 }

@@ -5,10 +5,10 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Engines;
 
 /// <summary>
-/// What becomes of a task while its engine does not respond. A task whose processes live is left alone (live-restore,
-/// or a hung engine). The others end, so that the managers replace them elsewhere.
+/// Decides a task's status while its engine does not respond. A task whose processes still run is left alone
+/// (live-restore, or a hung engine). The others end, so that the managers replace them elsewhere.
 /// </summary>
-/// <param name="Duration">since the engine first failed to respond</param>
+/// <param name="Duration">the time since the engine first failed to respond</param>
 /// <param name="IsStopped">connections fail; otherwise the engine hangs, and may yet execute a request</param>
 internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
 {
@@ -16,19 +16,27 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(15);
 
     /// <param name="isDead">the task's main container has no process</param>
-    /// <param name="membersLive">an init container or sidecar has one</param>
+    /// <param name="membersLive">an init container or sidecar still has a process</param>
     /// <returns>null when the status stays as it is</returns>
     public TaskStatus? StatusOf(TaskRecord task, bool isDead, DateTimeOffset now, bool membersLive = false)
     {
         var status = task.Status;
-        if (status.State.IsTerminal() || (!isDead && (task.ContainerId.Length > 0 || status.State > TaskState.Ready)))
+        var mayHaveProcess = !isDead && (task.ContainerId.Length > 0 || status.State > TaskState.Ready);
+        if (status.State.IsTerminal() || mayHaveProcess)
             return null;
         // An error takes the task out of the load balancer at once.
         if (Duration < Grace || membersLive)
             return status.Serves ? status.WithError(ReleasedTexts.EngineOutage) with { Timestamp = now } : null;
         var hasRun = task.Started || status.State == TaskState.Running;
-        if (!hasRun && !IsStopped && status.State == TaskState.Starting && MustRunAlone(task.Assignment))
+        var mayStillStart = !hasRun && !IsStopped && status.State == TaskState.Starting;
+        if (mayStillStart && MustRunAlone(task.Assignment))
             return null;
+        return FinalStatusOf(task, hasRun, now);
+    }
+
+    private static TaskStatus FinalStatusOf(TaskRecord task, bool hasRun, DateTimeOffset now)
+    {
+        var status = task.Status;
         var ended = TaskEnd.OnRequest(null, now) with
         {
             Container = task.ContainerId.Length > 0 ? new ContainerStatus { ContainerId = task.ContainerId } : null,

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <summary>Finds the listening TCP ports in the network namespace of a process.</summary>
 internal static class ListeningPorts
 {
-    /// <summary>State of a socket, as the kernel writes it.</summary>
+    /// <summary>TCP states, as <c>/proc/net/tcp</c> shows them.</summary>
     private const string Listening = "0A";
     private const string Established = "01";
     private const string Opening = "03";
@@ -79,7 +79,7 @@ internal static class ListeningPorts
     private static HashSet<uint>? Find(int pid)
     {
         if (TcpListeners.In($"/proc/{pid}/ns/net") is { } listeners)
-            return [.. listeners.Where(one => !IsLoopback(one.Address)).Select(one => (uint)one.Port)];
+            return [.. listeners.Where(socket => !IsLoopback(socket.Address)).Select(socket => (uint)socket.Port)];
         return TableOf(pid) is { } table ? [.. In(table)] : null;
     }
 
@@ -94,19 +94,28 @@ internal static class ListeningPorts
     private static bool IsOpen(string state) => Open.Contains(state);
 
     /// <summary>A lone FIN does not count: clients that have vanished are common, and never acknowledge it.</summary>
-    private static bool IsUnserved(string state, string queues) => Closing.Contains(state)
-        ? !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal)
-        : state == Opening || (queues != Empty && (state == Listening || IsOpen(state)));
+    private static bool IsUnserved(string state, string queues)
+    {
+        if (Closing.Contains(state))
+            return !queues.StartsWith(OnlyFinToSend, StringComparison.Ordinal);
+        var hasQueuedData = queues != Empty && (state == Listening || IsOpen(state));
+        return state == Opening || hasQueuedData;
+    }
 
-    /// <param name="isIn">filters by socket state and queue sizes</param>
-    private static IEnumerable<uint> PortsOf(IEnumerable<string> table, Func<string, string, bool> isIn)
+    /// <param name="filter">filters by socket state and queue sizes</param>
+    private static IEnumerable<uint> PortsOf(IEnumerable<string> table, Func<string, string, bool> filter)
     {
         foreach (var line in table)
-            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is [_, var local, _, var state, var queues, ..]
-                && isIn(state, queues)
-                && !(state == ClosedByPeer && IsFromProxy(line)) // a proxy that has closed expects no response
-                && local.Split(':') is [var address, var port] && !Loopback.Any(address.EndsWith))
+        {
+            var fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            if (fields is not [_, var local, _, var state, var queues, ..])
+                continue;
+            // A proxy that has closed its connection expects no response.
+            if (!filter(state, queues) || (state == ClosedByPeer && IsFromProxy(line)))
+                continue;
+            if (local.Split(':') is [var address, var port] && !Loopback.Any(address.EndsWith))
                 yield return uint.Parse(port, NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        }
     }
 
     /// <returns>empty if the process has exited; null if this daemon lacks permission</returns>
@@ -115,8 +124,8 @@ internal static class ListeningPorts
         try
         {
             var lines = new List<string>();
-            foreach (var table in new[] { "tcp", "tcp6" })
-                if ($"/proc/{pid}/net/{table}" is var path && File.Exists(path))
+            foreach (var path in new[] { $"/proc/{pid}/net/tcp", $"/proc/{pid}/net/tcp6" })
+                if (File.Exists(path))
                     lines.AddRange(File.ReadLines(path));
             return lines;
         }

@@ -24,13 +24,13 @@ public sealed record PortScan
 /// <summary>Finds the ports on which the task of a service with a domain listens. Pure.</summary>
 internal static class PortDetector
 {
-    /// <summary>Programs open their ports one after the other, so a set counts only after this time.</summary>
-    private static readonly TimeSpan Settle = TimeSpan.FromSeconds(2);
+    /// <summary>Programs open their ports one by one, so a set of ports must be stable for this long.</summary>
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>From the first open port. A later port, such as a debugger's, changes nothing.</summary>
-    private static readonly TimeSpan Watch = TimeSpan.FromMinutes(1);
+    /// <summary>Scans end this long after the first open port, so a later one, like a debugger's, is ignored.</summary>
+    private static readonly TimeSpan WatchTime = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a task that replaces no other one waits for its port before it counts as running.</summary>
+    /// <summary>How long a task that is not a replacement waits for its port before it counts as running.</summary>
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(100);
@@ -39,8 +39,7 @@ internal static class PortDetector
     public static bool IsActive(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
         && (task.Scan is null ? task.Status.Detected is not { Listening.IsEmpty: false } : !IsFinal(task.Scan));
 
-    /// <summary>The ports that receive requests from the proxy, as far as they are known before the task listens.
-    /// </summary>
+    /// <summary>The ports that receive the proxy's requests, if they are known before the task listens.</summary>
     public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running) =>
         task.Assignment.HttpPorts
             .Append(task.Assignment.PortDetection != PortDetection.Observed && IsActive(task)
@@ -60,9 +59,7 @@ internal static class PortDetector
         {
             Detected = exposed == 0 && listening.IsEmpty ? null : new() { Exposed = exposed, Listening = listening },
         };
-        var isAwaited = exposed == 0 && mode != PortDetection.Observed && (mode == PortDetection.Required
-            ? listening.Length != 1
-            : listening.IsEmpty && AgeOf(task, running, now) is var age && age >= TimeSpan.Zero && age < StartLimit);
+        var isAwaited = exposed == 0 && AwaitsPort(mode, listening, AgeOf(task, running, now));
         return !isAwaited || status.State != TaskState.Running || known.State >= TaskState.Running
             ? status
             : status with
@@ -85,7 +82,7 @@ internal static class PortDetector
             null => TimeSpan.FromTicks(
                 Math.Clamp(AgeOf(task, seen.Container, now).Ticks / 10, ShortestPause.Ticks, LongestPause.Ticks)),
             { ChangedAt: null } => LongestPause,
-            _ => Settle,
+            _ => SettleTime,
         };
         return seen.ProbedAt is { } last && last <= now && now < last + pause
             ? new Step.Wait(last + pause) { IsWatching = true }
@@ -99,11 +96,13 @@ internal static class PortDetector
         var (before, at) = (view.Task.Scan, call.At);
         var scan = before switch
         {
-            null => listening.IsEmpty ? null : new() { Listening = listening, ChangedAt = at, WatchUntil = at + Watch },
+            null => listening.IsEmpty
+                ? null
+                : new() { Listening = listening, ChangedAt = at, WatchUntil = at + WatchTime },
             // A program that restarts its server has no port for a moment.
             _ when !listening.IsEmpty && !listening.SequenceEqual(before.Listening) =>
                 before with { Listening = listening, ChangedAt = at },
-            { ChangedAt: { } changed } when changed <= at && at < changed + Settle => before,
+            { ChangedAt: { } changed } when changed <= at && at < changed + SettleTime => before,
             _ => before with { ChangedAt = null },
         };
         if (at >= scan?.WatchUntil)
@@ -113,13 +112,22 @@ internal static class PortDetector
             view.Seen is ContainerFinding.Seen seen ? seen with { ProbedAt = at } : view.Seen);
     }
 
+    private static bool AwaitsPort(PortDetection mode, ImmutableArray<int> listening, TimeSpan age) => mode switch
+    {
+        PortDetection.Observed => false,
+        PortDetection.Required => listening.Length != 1,
+        _ => listening.IsEmpty && age >= TimeSpan.Zero && age < StartLimit,
+    };
+
     private static bool IsFinal(PortScan scan) => scan.WatchUntil is null;
 
     private static TimeSpan AgeOf(TaskRecord task, ContainerObservation running, DateTimeOffset now) =>
         now - (running.StartedAt ?? task.Status.Timestamp);
 
-    private static int ExposedPort(ContainerObservation container) =>
-        container.Exposed is [var only] ? (int)only
-        : container.Exposed.Contains(GatewayRules.HttpPort) ? (int)GatewayRules.HttpPort
-        : 0;
+    private static int ExposedPort(ContainerObservation container)
+    {
+        if (container.Exposed is [var only])
+            return (int)only;
+        return container.Exposed.Contains(GatewayRules.HttpPort) ? (int)GatewayRules.HttpPort : 0;
+    }
 }

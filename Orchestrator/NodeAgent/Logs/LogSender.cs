@@ -4,37 +4,37 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.NodeAgent.Logs;
 
 /// <summary>
-/// Sends the lines of one log request in the order of time, in frames, several of them in one piece when there are,
-/// then <see cref="LogEnd"/>: without it the manager knows that the log has broken off.
+/// Sends the lines of one log request, ordered by time, one frame each. Frames that are ready together are written as
+/// one batch. <see cref="LogEnd"/> comes last: without it, the manager treats the log as truncated.
 /// </summary>
 internal static class LogSender
 {
-    /// <summary>Lines of each task that wait at most; then its stream at the runtime waits.</summary>
+    /// <summary>The lines buffered for each task; beyond that, reading from the runtime pauses.</summary>
     public const int MaxWaiting = 64;
 
-    private const int PieceBytes = 32 * 1024;
+    private const int BatchBytes = 32 * 1024;
 
-    /// <summary>For a runtime that is slow with one task's log.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    /// <summary>How long the merge waits for a task whose log the runtime is slow to deliver.</summary>
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>A task that is followed, and says nothing now, may do so for ever.</summary>
-    private static readonly TimeSpan FollowPatience = TimeSpan.FromMilliseconds(250);
+    /// <summary>Shorter, because a task may log nothing indefinitely while its log is followed.</summary>
+    private static readonly TimeSpan MaxFollowDelay = TimeSpan.FromMilliseconds(250);
 
-    /// <param name="read">writes the lines of a task, and leaves when it is cancelled</param>
+    /// <param name="read">writes the lines of a task, and returns when it is cancelled</param>
     public static async Task SendAsync(
         Stream stream, LogStreamRequest request, Func<TaskId, ChannelWriter<LogLine>, CancellationToken, Task> read,
         TimeProvider clock, CancellationToken ct)
     {
-        // The manager answers when it sees the headers, which travel with the first bytes.
+        // The manager responds when it receives the request headers, which this flush sends.
         await stream.FlushAsync(ct);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Channel<LogLine>[] logs = [.. request.Tasks.Select(_ => Channel.CreateBounded<LogLine>(MaxWaiting))];
         var reading = Task.WhenAll(request.Tasks.Zip(
-            logs, (task, log) => log.Writer.EndWithAsync(read(task, log.Writer, life.Token))));
+            logs, (task, log) => log.Writer.EndWithAsync(read(task, log.Writer, stop.Token))));
         var merge = Merge(request.Options.Follow, clock);
         try
         {
-            await WriteAsync(stream, merge.ReadAsync([.. logs.Select(log => log.Reader)], life.Token), life);
+            await WriteAsync(stream, merge.ReadAsync([.. logs.Select(log => log.Reader)], stop.Token), stop);
         }
         finally
         {
@@ -44,34 +44,35 @@ internal static class LogSender
     }
 
     public static TimeMerge<LogLine> Merge(bool follow, TimeProvider clock) =>
-        new(line => line.Timestamp, follow ? FollowPatience : Patience, follow ? clock.GetUtcNow() : null, clock);
+        new(line => line.Timestamp, follow ? MaxFollowDelay : MaxDelay, follow ? clock.GetUtcNow() : null, clock);
 
-    /// <param name="life">of all that reads: it ends with this</param>
-    private static async Task WriteAsync(Stream stream, IAsyncEnumerable<LogLine> lines, CancellationTokenSource life)
+    /// <param name="stop">cancelled when this method ends, which stops all readers</param>
+    private static async Task WriteAsync(Stream stream, IAsyncEnumerable<LogLine> lines, CancellationTokenSource stop)
     {
-        using var piece = new MemoryStream();
-        await using var source = lines.GetAsyncEnumerator(life.Token);
+        using var batch = new MemoryStream();
+        await using var source = lines.GetAsyncEnumerator(stop.Token);
         var next = source.MoveNextAsync().AsTask();
         try
         {
             while (true)
             {
-                if (piece.Length > 0 && (piece.Length >= PieceBytes || !next.IsCompleted || !await next))
+                // Write the batch when it is full, when no further line is ready, or after the last line.
+                if (batch.Length > 0 && (batch.Length >= BatchBytes || !next.IsCompleted || !await next))
                 {
-                    await stream.WriteAsync(piece.GetBuffer().AsMemory(0, (int)piece.Length), life.Token);
-                    await stream.FlushAsync(life.Token);
-                    piece.SetLength(0);
+                    await stream.WriteAsync(batch.GetBuffer().AsMemory(0, (int)batch.Length), stop.Token);
+                    await stream.FlushAsync(stop.Token);
+                    batch.SetLength(0);
                 }
                 if (!await next)
                     return;
-                await FrameStream.WriteFrameAsync<LogMessage>(piece, source.Current, life.Token);
+                await FrameStream.WriteFrameAsync<LogMessage>(batch, source.Current, stop.Token);
                 next = source.MoveNextAsync().AsTask();
             }
         }
         finally
         {
-            // An enumerator that still moves must not be disposed.
-            await life.CancelAsync();
+            // An enumerator must not be disposed while a MoveNextAsync call is pending.
+            await stop.CancelAsync();
             await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -15,7 +15,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     public Task ReadAsync(TaskId task, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
         var members = options.SelectsContainers
-            ? runners.Find(task)?.View.Task.Assignment.Template.PodContainers().Select(one => one.Name).ToList() ?? []
+            ? runners.Find(task)?.View.Task.Assignment.Template.PodContainers().Select(c => c.Name).ToList() ?? []
             : [];
         return options.AllContainers && members.Count > 0
             ? ReadAllAsync(task, [.. members, ""], options, output, ct)
@@ -25,19 +25,19 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     private async Task ReadAllAsync(
         TaskId task, string[] names, LogOptions options, ChannelWriter<LogLine> output, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Channel<LogLine>[] logs = [.. names.Select(_ => Channel.CreateBounded<LogLine>(LogSender.MaxWaiting))];
         var reading = Task.WhenAll(names.Zip(
-            logs, (name, log) => log.Writer.EndWithAsync(ReadOneAsync(task, name, options, log.Writer, life.Token))));
+            logs, (name, log) => log.Writer.EndWithAsync(ReadOneAsync(task, name, options, log.Writer, stop.Token))));
         try
         {
             var merge = LogSender.Merge(options.Follow, agent.Clock);
-            await foreach (var line in merge.ReadAsync([.. logs.Select(log => log.Reader)], life.Token))
+            await foreach (var line in merge.ReadAsync([.. logs.Select(log => log.Reader)], stop.Token))
                 await output.WriteAsync(line, ct);
         }
         finally
         {
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await reading;
         }
     }
@@ -49,11 +49,14 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         try
         {
             if (options.Use)
-                await WriteUseAsync(task, output, ct);
-            else if (!await (name.Length > 0
-                    ? _members.ReadAsync(task, name, options, output, ct)
-                    : ReadMainAsync(task, options, output, ct))
-                && Absence(task, name, options) is { } reason)
+            {
+                await WriteStatsAsync(task, output, ct);
+                return;
+            }
+            var isFound = name.Length > 0
+                ? await _members.ReadAsync(task, name, options, output, ct)
+                : await ReadMainAsync(task, options, output, ct);
+            if (!isFound && WhyMissing(task, name, options) is { } reason)
                 await output.WriteAsync(Explanation(task, reason, agent.Now), ct);
         }
         catch (RuntimeException e)
@@ -76,7 +79,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
     }
 
     /// <summary>Managers that predate node streams request statistics as a log line.</summary>
-    private async Task WriteUseAsync(TaskId task, ChannelWriter<LogLine> output, CancellationToken ct)
+    private async Task WriteStatsAsync(TaskId task, ChannelWriter<LogLine> output, CancellationToken ct)
     {
         if (await ReadStatsAsync(task, ct) is not { } reading)
             return;
@@ -99,12 +102,17 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         return true;
     }
 
-    /// <returns>null if a missing container is no gap: a pod's containers start one after the other</returns>
-    private string? Absence(TaskId task, string name, LogOptions options) =>
-        !IsPod(task) ? "the task has no container on this node"
-        : options.AllContainers ? null
-        : name.Length > 0 ? $"container {name} has not started"
-        : "its main container has not started: use --all-containers to see the others";
+    /// <returns>null if the missing container is expected: a pod's containers start one after the other</returns>
+    private string? WhyMissing(TaskId task, string name, LogOptions options)
+    {
+        if (!IsPod(task))
+            return "the task has no container on this node";
+        if (options.AllContainers)
+            return null;
+        return name.Length > 0
+            ? $"container {name} has not started"
+            : "its main container has not started: use --all-containers to see the others";
+    }
 
     private bool IsPod(TaskId task) => runners.Find(task)?.View.Task.Assignment.Template.Pod is not null;
 
@@ -123,7 +131,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         };
     }
 
-    /// <summary>The cached view of a newly created container is incomplete: it lacks the TTY flag, for one.</summary>
+    /// <summary>The cached view of a newly created container lacks some fields, such as the TTY flag.</summary>
     private async Task<ContainerObservation?> CompleteAsync(ContainerObservation seen, CancellationToken ct) =>
         seen.State == ContainerState.Created ? await agent.Runtime.InspectAsync(seen.ContainerId, ct) : seen;
 

@@ -35,8 +35,8 @@ internal sealed record NetworkIntent(
 }
 
 /// <summary>
-/// Reconciles the kernel's network configuration with the desired state. Calls must be serialized, except for
-/// <see cref="KeepAsync"/>, which may be slow.
+/// Reconciles the kernel's network configuration with the desired state. The "router" is the network namespace for
+/// overlay traffic. Calls must be serialized, except for the maintenance in <see cref="KeepAsync"/>, which may be slow.
 /// </summary>
 internal sealed partial class NetworkWork : IDisposable
 {
@@ -66,7 +66,7 @@ internal sealed partial class NetworkWork : IDisposable
     private readonly RepairSchedule _repairs = new();
 
     /// <summary>Chains of removed networks, which interfaces may still use.</summary>
-    private readonly HashSet<string> _former = [];
+    private readonly HashSet<string> _formerChains = [];
 
     /// <summary>The router's current state; null if unknown.</summary>
     private RouterState? _state;
@@ -75,45 +75,45 @@ internal sealed partial class NetworkWork : IDisposable
     private volatile NetworkIntent? _applied;
 
     /// <summary>The last view for which clients were moved; null if only a previous daemon has moved any.</summary>
-    private NetworkView? _rotation;
+    private NetworkView? _migratedView;
     private LocalPortPlan _local = LocalPortPlan.Empty;
 
     /// <summary>Incremented when the router or its link is recreated, a network grows, or policies change.</summary>
     private volatile int _generation = 1;
 
     /// <summary>The generation at the start of the last complete <see cref="KeepAsync"/>.</summary>
-    private volatile int _keptGeneration;
+    private volatile int _maintainedGeneration;
 
     /// <summary>The inputs of the last repair of the router's sets.</summary>
-    private (NetworkIntent? Wishes, string Links, string Resolvers) _repairedSets;
+    private (NetworkIntent? Desired, string Links, string Resolvers) _repairedSets;
     private string _hostRules = "";
     private string _hostListing = "";
     private string _names = "";
     private DataLink? _link;
     private int _deviceMtu = UnderlayMtu.Ethernet;
 
-    private NetworkWork(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace space, ILogger logger)
+    private NetworkWork(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
     {
         (_programs, _settings, _logger) = (programs, settings, logger);
         _firewall = new HostFirewall(programs, settings);
         _guard = new PortGuard(settings.HostSpace);
-        _router = new Router(programs, settings, space);
+        _router = new Router(programs, settings, netns);
         _tunnel = new Tunnel(programs, settings);
-        _uplink = new Uplink(programs, settings, space.Path);
+        _uplink = new Uplink(programs, settings, netns.Path);
         _helper = new HelperLauncher(
-            new HelperOptions(settings.Directory, settings.NamesFile, space.Path, settings.Plugin, settings.Resolvers)
+            new HelperOptions(settings.Directory, settings.NamesFile, netns.Path, settings.Plugin, settings.Resolvers)
             {
                 ProxyDirectory = settings.ProxyDirectory,
             },
             settings.Binary, TimeProvider.System);
-        _flows = new ClientFlows(programs, space.Path, settings.ResetDelay, TimeProvider.System);
+        _flows = new ClientFlows(programs, netns.Path, settings.ResetDelay, TimeProvider.System);
         _udpFlows = new HostUdpFlows(programs, settings);
-        _extraRoutes = new ExtraRoutes(programs, space.Path);
+        _extraRoutes = new ExtraRoutes(programs, netns.Path);
         _routingChanges = NetlinkMonitor.ForRouting(settings.HostSpace);
         _ruleChanges = NetlinkMonitor.ForNftables(settings.HostSpace);
-        Connector = new Connector(programs, space.Path, Environment.ProcessId);
-        Policies = new PolicyEnforcer(programs, space.Path, logger);
-        Proxy = new ProxyKeeper(programs, settings, space.Path, TimeProvider.System, logger);
+        Connector = new Connector(programs, netns.Path, Environment.ProcessId);
+        Policies = new PolicyEnforcer(programs, netns.Path, logger);
+        Proxy = new ProxyKeeper(programs, settings, netns.Path, TimeProvider.System, logger);
     }
 
     internal Connector Connector { get; }
@@ -122,7 +122,7 @@ internal sealed partial class NetworkWork : IDisposable
 
     internal ProxyKeeper Proxy { get; }
 
-    /// <summary>As in the router's rules.</summary>
+    /// <summary>The mesh redirection that the router's rules currently implement.</summary>
     internal MeshDiversion Mesh { get; private set; } = MeshDiversion.None;
 
     /// <summary>Path of the router's namespace.</summary>
@@ -138,7 +138,7 @@ internal sealed partial class NetworkWork : IDisposable
     internal ImmutableArray<string> TakenPorts { get; private set; } = [];
 
     /// <summary>Tasks may join: the router's helper is running, and the host's firewall is open.</summary>
-    internal bool IsKept => _keptGeneration == _generation;
+    internal bool IsKept => _maintainedGeneration == _generation;
 
     /// <summary>If true, call <see cref="ApplyAsync"/> again after <see cref="ResetSchedule.Interval"/>.</summary>
     internal bool HasPendingResets => _applied is not null && _flows.HasPendingResets;
@@ -146,36 +146,35 @@ internal sealed partial class NetworkWork : IDisposable
     internal static async Task<NetworkWork> CreateAsync(
         NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
     {
-        var space = await RouterNamespace.FindAsync(programs, settings.HostSpace, ct);
-        var work = new NetworkWork(programs, settings, space, logger);
+        var netns = await RouterNamespace.FindAsync(programs, settings.HostSpace, ct);
+        var work = new NetworkWork(programs, settings, netns, logger);
         await work.Proxy.AdoptAsync(ct);
         return work;
     }
 
     /// <summary>Applies all routes and rules.</summary>
-    /// <param name="look">also detect and repair external changes</param>
+    /// <param name="fullCheck">also detect and repair external changes</param>
     /// <param name="routed">called as soon as the router has the routes and rules, even if a later part fails</param>
     /// <exception cref="NetworkException">applying failed; the next call starts from scratch</exception>
-    internal async Task ApplyAsync(NetworkIntent intent, bool look, Action routed, CancellationToken ct)
+    internal async Task ApplyAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
     {
         try
         {
-            var repair = look && IsRepairDue();
+            var repair = fullCheck && IsRepairDue();
             if (_state is null || repair || !SamePeers(_applied?.View, intent.View))
                 await EnsureRouterAsync(intent.View, ct);
             await Policies.FilterAsync(intent, isUnknown: _state is null, ct);
             _local = _local.Next(intent.Published);
-            await RouteAsync(intent, look, routed, ct);
-            await PublishAsync(intent, look, repair, ct);
+            await RouteAsync(intent, fullCheck, routed, ct);
+            await PublishAsync(intent, fullCheck, repair, ct);
             await _tunnel.RemoveLegacyAsync(ct);
             await _uplink.ReleaseAsync(ct);
             if (repair)
                 _repairs.Complete(DrainNotifications());
             await Policies.ShapeAsync(intent.View, Mtu, ct);
-            if (look)
-                await EndFormerAsync(ct);
-            var hasGrown = intent.View.Networks.Any(network => network.Value.ExtraSubnets.Length
-                > _applied?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
+            if (fullCheck)
+                await DeleteFormerChainsAsync(ct);
+            var hasGrown = HasNewSubnets(intent.View);
             var mustSave = PolicyEnforcer.HavePoliciesChanged(_applied?.View, intent.View);
             _applied = intent;
             if (mustSave || hasGrown)
@@ -191,16 +190,16 @@ internal sealed partial class NetworkWork : IDisposable
     /// <summary>
     /// Maintenance that no connection waits for: keeps the driver and DNS running, and repairs external changes.
     /// </summary>
-    /// <param name="look">check everything, not only that the helper is running</param>
+    /// <param name="fullCheck">check everything, not only that the helper is running</param>
     /// <returns>the applied view; null if it is unknown, in which case nothing was done</returns>
     /// <exception cref="NetworkException">maintenance failed</exception>
-    internal async Task<NetworkView?> KeepAsync(bool look, CancellationToken ct)
+    internal async Task<NetworkView?> KeepAsync(bool fullCheck, CancellationToken ct)
     {
         var router = _generation;
         if (_applied is not { View: var view } intent)
             return null;
         await _extraRoutes.AddAsync(view.Networks.Values, ct);
-        if (!look && IsKept)
+        if (!fullCheck && IsKept)
         {
             await _helper.EnsureAsync(ct);
             return view;
@@ -214,7 +213,7 @@ internal sealed partial class NetworkWork : IDisposable
             await _programs.RunAsync(_router.Space, Nft, resolvers, ct);
             _repairedSets = inputs;
         }
-        _keptGeneration = router;
+        _maintainedGeneration = router;
         return view;
     }
 
@@ -259,6 +258,9 @@ internal sealed partial class NetworkWork : IDisposable
         return _repairs.IsDue(DrainNotifications()) || isBooting || !_router.IsIntact() || !_uplink.IsSettled();
     }
 
+    private bool HasNewSubnets(NetworkView view) => view.Networks.Any(network => network.Value.ExtraSubnets.Length
+        > _applied?.View.Networks.GetValueOrDefault(network.Key)?.ExtraSubnets.Length);
+
     private int? DrainNotifications() => _routingChanges.Drain() + _ruleChanges.Drain();
 
     /// <summary>Ensures that the router and its link to the other nodes exist.</summary>
@@ -268,14 +270,8 @@ internal sealed partial class NetworkWork : IDisposable
         if (!IPAddress.TryParse(text, out var address))
             throw new NetworkException("the managers have not sent this node's address yet");
         var devices = await DevicesAsync(ct);
-        var mtu = await UnderlayMtu.ReadAsync(_programs, _settings.HostSpace, view, address, devices, ct);
-        var taskMtu = DataLink.MtuOver(DataPlan.Encrypts(view) ? mtu - DataPlan.Overhead : mtu, address.AddressFamily);
-        if (_settings.HasIpv6 && taskMtu < MinIpv6Mtu)
-        {
-            // The host then fragments the longest packets.
-            mtu += MinIpv6Mtu - taskMtu;
-            taskMtu = MinIpv6Mtu;
-        }
+        var (mtu, taskMtu) = MtusOf(
+            await UnderlayMtu.ReadAsync(_programs, _settings.HostSpace, view, address, devices, ct), view, address);
 
         // Behind NAT, no device has the address.
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null;
@@ -312,11 +308,18 @@ internal sealed partial class NetworkWork : IDisposable
         (_link, _deviceMtu) = (link, mtu);
     }
 
+    /// <summary>Raises both MTUs if tasks could not use IPv6. The host then fragments the longest packets.</summary>
+    private (int Device, int Task) MtusOf(int mtu, NetworkView view, IPAddress address)
+    {
+        var taskMtu = DataLink.MtuOver(DataPlan.Encrypts(view) ? mtu - DataPlan.Overhead : mtu, address.AddressFamily);
+        return _settings.HasIpv6 && taskMtu < MinIpv6Mtu ? (mtu + MinIpv6Mtu - taskMtu, MinIpv6Mtu) : (mtu, taskMtu);
+    }
+
     private async Task<ImmutableArray<HostDevice>> DevicesAsync(CancellationToken ct) =>
         HostDevice.Read(await _programs.RunAsync(_settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct));
 
     /// <summary>Adds routes first, then the rules that use them, and removes unused routes last.</summary>
-    private async Task RouteAsync(NetworkIntent intent, bool look, Action routed, CancellationToken ct)
+    private async Task RouteAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
         var wanted = RouterState.Of(intent.View, intent.Networks, _local.Ports, _settings.HasIpv6, mesh);
@@ -334,37 +337,35 @@ internal sealed partial class NetworkWork : IDisposable
         if (change.Leftovers.Length > 0)
             await TryAsync(["ip", "-force", "-batch", "-"], change.Leftovers, ct);
         _state = wanted;
-        _former.ExceptWith(wanted.Chains.Keys);
-        _former.UnionWith(change.FormerNetworks);
+        _formerChains.ExceptWith(wanted.Chains.Keys);
+        _formerChains.UnionWith(change.FormerNetworks);
         await ResetChangedNamesAsync(intent.View, ct);
-        var primaries = PrimaryRoutes.Moved(_rotation, intent.View);
+        var primaries = PrimaryRoutes.Moved(_migratedView, intent.View);
         if (HaveTasksLeft(intent.View) || primaries.Count > 0 || _flows.HasPendingResets
-            || (look && redirected.Count > 0))
+            || (fullCheck && redirected.Count > 0))
             await MoveClientsAsync(intent, wanted, redirected, primaries, ct);
         else
-            _rotation = intent.View;
+            _migratedView = intent.View;
     }
 
     /// <summary>Deletes the chains of removed networks, once no interface uses them.</summary>
-    private async Task EndFormerAsync(CancellationToken ct)
+    private async Task DeleteFormerChainsAsync(CancellationToken ct)
     {
-        foreach (var chain in _former.ToArray())
+        foreach (var chain in _formerChains.ToArray())
             if (await TryAsync(Nft, RouterChange.End(chain), ct))
-                _former.Remove(chain);
+                _formerChains.Remove(chain);
     }
 
-    /// <summary>A steady UDP sender would otherwise keep a service or port that its name no longer leads to.</summary>
+    /// <summary>A steady UDP sender would otherwise keep reaching a name's former service or port.</summary>
     private async Task ResetChangedNamesAsync(NetworkView view, CancellationToken ct)
     {
-        if (ReferenceEquals(_rotation?.Names, view.Names) && ReferenceEquals(_rotation.Services, view.Services))
+        if (ReferenceEquals(_migratedView?.Names, view.Names) && ReferenceEquals(_migratedView.Services, view.Services))
             return;
-        var changed = AddressesOf((_rotation ?? view).Names.Values
-            .Where(old => _rotation is null || view.Names.GetValueOrDefault(old.Id) is not { } now
-                || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
-                || !now.Spec.Ports.SequenceEqual(old.Spec.Ports))
+        var changed = AddressesOf((_migratedView ?? view).Names.Values
+            .Where(old => _migratedView is null || HasChanged(old, view.Names.GetValueOrDefault(old.Id)))
             .Select(name => name.Address).OfType<NetworkAddress>());
         // The pods of a Kubernetes workload keep running when it loses a published port.
-        var ports = (_rotation ?? view).Services.Values
+        var ports = (_migratedView ?? view).Services.Values
             .SelectMany(old => UdpPorts(old).Except(UdpPorts(view.Services.GetValueOrDefault(old.Id.Value))))
             .ToHashSet();
         if (changed.Count == 0 && ports.Count == 0)
@@ -380,10 +381,14 @@ internal sealed partial class NetworkWork : IDisposable
         }
     }
 
+    private static bool HasChanged(RoutedName old, RoutedName? now) =>
+        now is null || now.Address != old.Address || !now.Spec.Services.SequenceEqual(old.Spec.Services)
+        || !now.Spec.Ports.SequenceEqual(old.Spec.Ports);
+
     private static IEnumerable<uint> UdpPorts(RoutedService? service) =>
         (service?.Ports ?? []).Where(port => port.Protocol == PortProtocol.Udp).Select(port => port.Published);
 
-    private bool HaveTasksLeft(NetworkView view) => _rotation is null || !_rotation.Tasks.Values.All(task =>
+    private bool HaveTasksLeft(NetworkView view) => _migratedView is null || !_migratedView.Tasks.Values.All(task =>
         view.Tasks.GetValueOrDefault(task.Id.Value) is { } now && (now.Serves || !task.Serves));
 
     /// <summary>Moves clients without an established connection away from tasks that no longer serve.</summary>
@@ -401,7 +406,7 @@ internal sealed partial class NetworkWork : IDisposable
             {
                 Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
             })));
-        var former = AddressesOf((_rotation ?? view).Tasks.Values.SelectMany(task => task.Addresses));
+        var former = AddressesOf((_migratedView ?? view).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected);
         former.UnionWith(_flows.ScheduledServers);
         var unused = redirected.ToHashSet();
@@ -418,7 +423,7 @@ internal sealed partial class NetworkWork : IDisposable
                 await _flows.RefuseOthersAsync(family, primaries, ct);
                 unused.ExceptWith(await _flows.EndAsync(family, leaving, IsGone, redirected, ct));
             }
-            _rotation = view;
+            _migratedView = view;
         }
         catch (NetworkException e)
         {
@@ -440,16 +445,11 @@ internal sealed partial class NetworkWork : IDisposable
             .OfType<IPAddress>(),
     ];
 
-    private async Task PublishAsync(NetworkIntent intent, bool look, bool repair, CancellationToken ct)
+    private async Task PublishAsync(NetworkIntent intent, bool fullCheck, bool repair, CancellationToken ct)
     {
         var local = _local.Ports;
-        var everywhere = intent.View.Services.Values.SelectMany(service => service.Ports)
-            .Where(port => port.Published > 0)
-            .Select(port => new LocalPortKey(port.Protocol, null, port.Published))
-            .Concat(ProxyRules.GatewayPorts(intent.View).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
-            .Concat(local.Select(port => port.Key))
-            .ToHashSet();
-        var taken = _guard.Keep(everywhere, look);
+        var everywhere = PublishedPorts(intent.View);
+        var taken = _guard.Keep(everywhere, fullCheck);
         var reserved = everywhere.SelectMany(PortGuard.ReservedOf).ToHashSet();
         LocalPortKey[] excepted = [.. taken.Keys.Where(port => port.Address is not null), .. reserved];
         TakenPorts =
@@ -473,7 +473,7 @@ internal sealed partial class NetworkWork : IDisposable
         try
         {
             await _udpFlows.ResetAsync(
-                everywhere.Except(taken.Keys), excepted, rulesWereLost: look || _hostListing.Length == 0, ct);
+                everywhere.Except(taken.Keys), excepted, rulesWereLost: fullCheck || _hostListing.Length == 0, ct);
         }
         catch (NetworkException e)
         {
@@ -483,9 +483,17 @@ internal sealed partial class NetworkWork : IDisposable
         _hostListing = await ListAsync(ct);
     }
 
+    private HashSet<LocalPortKey> PublishedPorts(NetworkView view) => view.Services.Values
+        .SelectMany(service => service.Ports)
+        .Where(port => port.Published > 0)
+        .Select(port => new LocalPortKey(port.Protocol, null, port.Published))
+        .Concat(ProxyRules.GatewayPorts(view).Select(port => new LocalPortKey(PortProtocol.Tcp, null, port)))
+        .Concat(_local.Ports.Select(port => port.Key))
+        .ToHashSet();
+
     private static int InnerPort(NetworkView view) => DataPlan.Encrypts(view) ? DataPlan.PortOf(view) : 0;
 
-    /// <returns>empty when the table is not there</returns>
+    /// <returns>empty if the table does not exist</returns>
     private async Task<string> ListAsync(CancellationToken ct)
     {
         try
@@ -499,7 +507,7 @@ internal sealed partial class NetworkWork : IDisposable
         }
     }
 
-    /// <summary>Whether nodes are reached as before.</summary>
+    /// <summary>Whether the nodes' addresses, keys and data port are unchanged.</summary>
     private static bool SamePeers(NetworkView? before, NetworkView after) =>
         before is not null && before.Self == after.Self && before.DataPort == after.DataPort
         && before.Nodes.Values.SequenceEqual(after.Nodes.Values);

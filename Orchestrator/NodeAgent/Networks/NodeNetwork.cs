@@ -15,9 +15,9 @@ namespace Orchestrator.NodeAgent.Networks;
 /// keeps working while the daemon is down.
 /// </summary>
 /// <remarks>
-/// Four loops. Connections depend on the first one, which therefore never waits for the disk or for a slow program.
-/// The second one passes what the first has applied on to the proxy, and then acknowledges it. The third does the rest.
-/// The fourth probes other nodes.
+/// It runs four loops. The apply loop programs routes; connections depend on it, so it never waits for the disk or a
+/// slow program. The proxy loop passes the applied state to the proxy, and then acknowledges it. The maintenance loop
+/// does the slow work. The last loop probes other nodes. The "router" is the network namespace for overlay traffic.
 /// </remarks>
 public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 {
@@ -39,15 +39,15 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly NetworkPrograms _programs;
-    private readonly Signal _signal;
-    private readonly Signal _keep;
-    private readonly Signal _hurry;
+    private readonly Signal _changed;
+    private readonly Signal _maintain;
+    private readonly Signal _urgent;
     private readonly Signal _proxy;
     private readonly DemandWatch _demand;
     private readonly ViewFile _saved;
     private readonly ClientNamespaces _namespaces;
-    private readonly SemaphoreSlim _working = new(1);
-    private readonly SemaphoreSlim _keeping = new(1);
+    private readonly SemaphoreSlim _applyLock = new(1);
+    private readonly SemaphoreSlim _maintenanceLock = new(1);
     private readonly Lock _gate = new();
     private readonly List<WaitingTask> _waiting = [];
 
@@ -60,16 +60,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private volatile bool _removed;
 
     /// <summary>Why tasks cannot join networks although routing works; empty if they can.</summary>
-    private volatile string _obstacle = "";
+    private volatile string _joinError = "";
 
     /// <summary>Counts complete sets, each of which restarts the set numbering.</summary>
-    private int _count;
+    private int _fullSyncs;
 
     public NodeNetwork(NodeNetworkSettings settings, TimeProvider time, ILoggerFactory loggers)
     {
         (_settings, _time, _logger) = (settings, time, loggers.For("Networking.NodeNetwork"));
         _programs = new NetworkPrograms(time);
-        (_signal, _keep, _hurry, _proxy) = (new Signal(time), new Signal(time), new Signal(time), new Signal(time));
+        (_changed, _maintain) = (new Signal(time), new Signal(time));
+        (_urgent, _proxy) = (new Signal(time), new Signal(time));
         _demand = new DemandWatch(new ProxyControl(settings.ProxyDirectory, time), time, () => Changed());
         _saved = new ViewFile(settings);
         _namespaces = new ClientNamespaces(settings.NamesFile);
@@ -95,7 +96,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _sessionLostAt = null;
             if (set.Complete)
             {
-                _count++;
+                _fullSyncs++;
                 Volatile.Write(ref _applied, 0);
             }
             if (_desired.View.With(set) is { } view)
@@ -104,8 +105,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 SetMissing(_logger, set.AppliesTo, _desired.View.Number);
         }
         if (_demand.IsUrgent)
-            _hurry.Set();
-        _signal.Set();
+            _urgent.Set();
+        _changed.Set();
     }
 
     public void NoteNoSession()
@@ -118,7 +119,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 return;
             _desired = _desired with { View = view };
         }
-        _signal.Set();
+        _changed.Set();
     }
 
     public ImmutableArray<ServiceId> TakeDemand() => _demand.Take();
@@ -152,14 +153,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         lock (_gate)
             _desired = _desired with { Published = tasks };
-        _signal.Set();
+        _changed.Set();
     }
 
     public async Task RunAsync(CancellationToken ct)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         Task[] loops =
-            [ApplyLoopAsync(stop.Token), ProxyAsync(stop.Token), KeepAsync(stop.Token), ProbePeersAsync(stop.Token)];
+        [
+            ApplyLoopAsync(stop.Token), ProxyLoopAsync(stop.Token), MaintenanceLoopAsync(stop.Token),
+            ProbePeersAsync(stop.Token),
+        ];
         await Task.WhenAny(loops);
         await stop.CancelAsync();
         await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -190,8 +194,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             _desired = _desired with { Joining = _desired.Joining.SetItem(task.Task, task) };
             _waiting.Add(waiting);
         }
-        _hurry.Set();
-        _signal.Set();
+        _urgent.Set();
+        _changed.Set();
         try
         {
             var mtu = await waiting.Done.Task.WaitAsync(ct);
@@ -217,18 +221,19 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         RoutedTask? routed;
         lock (_gate)
             routed = _desired.View.Tasks.GetValueOrDefault(task.Value);
-        if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } gate)
-            OnDisk(() => _namespaces.Add(task.Value, gate.Address, pid));
+        if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } main)
+            OnDisk(() => _namespaces.Add(task.Value, main.Address, pid));
     }
 
     public async Task ReleaseAsync(TaskId task, CancellationToken ct)
     {
         lock (_gate)
             _desired = _desired with { Joining = _desired.Joining.Remove(task) };
-        _signal.Set();
+        _changed.Set();
         OnDisk(() =>
         {
-            if (ResolverPath(task) is var resolver && File.Exists(resolver))
+            var resolver = ResolverPath(task);
+            if (File.Exists(resolver))
                 File.Delete(resolver);
             _namespaces.Remove(task.Value);
         });
@@ -242,11 +247,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public async Task RemoveAsync(CancellationToken ct)
     {
-        await _working.WaitAsync(ct);
+        await _applyLock.WaitAsync(ct);
         try
         {
             _removed = true;
-            await _keeping.WaitAsync(ct);
+            await _maintenanceLock.WaitAsync(ct);
             try
             {
                 if (!Environment.IsPrivilegedProcess || !ProgramFiles.Missing(ProgramFiles.Has).IsEmpty)
@@ -257,12 +262,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             }
             finally
             {
-                _keeping.Release();
+                _maintenanceLock.Release();
             }
         }
         finally
         {
-            _working.Release();
+            _applyLock.Release();
         }
     }
 
@@ -281,14 +286,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         if (Description.Error.Length > 0 || _work is not { } work)
             return new NetworkFacts { Error = Description.Error };
         bool hasRules;
-        await _working.WaitAsync(ct);
+        await _applyLock.WaitAsync(ct);
         try
         {
             hasRules = await work.HasRulesAsync(ct);
         }
         finally
         {
-            _working.Release();
+            _applyLock.Release();
         }
         return new NetworkFacts
         {
@@ -304,8 +309,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     public void Dispose()
     {
         _work?.Dispose();
-        _working.Dispose();
-        _keeping.Dispose();
+        _applyLock.Dispose();
+        _maintenanceLock.Dispose();
     }
 
     /// <summary>A task may resume before any manager has reached this daemon. The router outlives a daemon.</summary>
@@ -319,25 +324,25 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private async Task ApplyLoopAsync(CancellationToken ct)
     {
-        var (failures, begun, problem, checkedAt) = (0, false, "", _time.GetTimestamp());
+        var (failures, isInitialized, problem, checkedAt) = (0, false, "", _time.GetTimestamp());
         while (true)
         {
             try
             {
-                if (!begun || problem.Length > 0)
+                if (!isInitialized || problem.Length > 0)
                     problem = await NetworkAbility.ProblemAsync(_programs, ct);
-                if (!begun && problem.Length == 0)
+                if (!isInitialized && problem.Length == 0)
                 {
-                    await BeginAsync(ct);
-                    begun = true;
+                    await InitializeAsync(ct);
+                    isInitialized = true;
                 }
                 _keyChecked.TrySetResult();
-                var look = _time.GetElapsedTime(checkedAt) >= _settings.Look;
-                if (look)
+                var fullCheck = _time.GetElapsedTime(checkedAt) >= _settings.Look;
+                if (fullCheck)
                     checkedAt = _time.GetTimestamp();
-                if (look && problem.Length == 0)
+                if (fullCheck && problem.Length == 0)
                     await UseSavedViewAsync(repairs: true, ct);
-                await StepAsync(problem, look, ct);
+                await StepAsync(problem, fullCheck, ct);
                 failures = 0;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
@@ -346,12 +351,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 FailWaiting(e);
             }
             var pause = _work is { HasPendingResets: true } ? ResetSchedule.Interval : _settings.Look;
-            await _signal.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
-            await _hurry.WaitAsync(Debounce, ct);
+            await _changed.WaitAsync(failures == 0 ? pause : Retry.Delay(failures, 0), ct);
+            await _urgent.WaitAsync(Debounce, ct);
         }
     }
 
-    private async Task ProxyAsync(CancellationToken ct)
+    private async Task ProxyLoopAsync(CancellationToken ct)
     {
         while (true)
         {
@@ -360,13 +365,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 continue;
             var mesh = proxy.Mesh;
             lock (_gate)
-                proxy.IsConnected = _sessionLostAt is null && routed.Wishes.View.Number > 0;
-            await proxy.ApplyAsync(routed.Wishes, ct);
+                proxy.IsConnected = _sessionLostAt is null && routed.Desired.View.Number > 0;
+            await proxy.ApplyAsync(routed.Desired, ct);
             await _demand.FollowAsync(proxy.Holding, ct);
             if (!ReferenceEquals(mesh, proxy.Mesh))
             {
-                _hurry.Set();
-                _signal.Set();
+                _urgent.Set();
+                _changed.Set();
             }
             var changed = routed.Complete is var (number, count) && Acknowledge(number, count);
             var (error, failing) = (proxy.Error, proxy.FailingRoutes);
@@ -379,28 +384,28 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
     }
 
-    private async Task KeepAsync(CancellationToken ct)
+    private async Task MaintenanceLoopAsync(CancellationToken ct)
     {
         var (failures, checkedAt) = (0, _time.GetTimestamp());
         using var routingChanges = NetlinkMonitor.ForRouting(_settings.HostSpace);
         DescribeRoutes();
         while (true)
         {
-            await _keep.WaitAsync(failures == 0 ? HelperPoll : Retry.Delay(failures, 0), ct);
-            var look = failures > 0 || _time.GetElapsedTime(checkedAt) >= _settings.Look;
-            if (look)
+            await _maintain.WaitAsync(failures == 0 ? HelperPoll : Retry.Delay(failures, 0), ct);
+            var fullCheck = failures > 0 || _time.GetElapsedTime(checkedAt) >= _settings.Look;
+            if (fullCheck)
                 checkedAt = _time.GetTimestamp();
             try
             {
-                if (routingChanges.Drain() != 0 || look)
+                if (routingChanges.Drain() != 0 || fullCheck)
                     DescribeRoutes();
-                await KeepOnceAsync(look, ct);
+                await MaintainAsync(fullCheck, ct);
                 failures = 0;
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
             {
                 failures++;
-                _obstacle = e.Message;
+                _joinError = e.Message;
                 FailWaiting(e);
             }
         }
@@ -413,18 +418,18 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             await Task.Delay(monitor.Pause, _time, ct);
             var desired = Volatile.Read(ref _desired);
-            ImmutableArray<int> silent = [];
+            ImmutableArray<int> unreachable = [];
             try
             {
                 if (!_removed && desired.NeedsRouter && _work is { } work)
-                    silent = await monitor.ProbeAsync(work.Space, desired.View, _time, ct);
+                    unreachable = await monitor.ProbeAsync(work.Space, desired.View, _time, ct);
             }
             catch (NetworkException)
             {
                 // The other loops report and repair a broken router.
             }
             Describe(before =>
-                before.SilentPeers.SequenceEqual(silent) ? before : before with { SilentPeers = silent });
+                before.SilentPeers.SequenceEqual(unreachable) ? before : before with { SilentPeers = unreachable });
         }
     }
 
@@ -434,25 +439,25 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         Describe(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
     }
 
-    private async Task KeepOnceAsync(bool look, CancellationToken ct)
+    private async Task MaintainAsync(bool fullCheck, CancellationToken ct)
     {
-        await _keeping.WaitAsync(ct);
+        await _maintenanceLock.WaitAsync(ct);
         try
         {
             if (_removed || _work is not { } work)
                 return;
-            var changed = !work.IsKept || _obstacle.Length > 0;
-            if (await work.KeepAsync(look, ct) is not { } view)
+            var changed = !work.IsKept || _joinError.Length > 0;
+            if (await work.KeepAsync(fullCheck, ct) is not { } view)
                 return;
-            _obstacle = "";
+            _joinError = "";
             if (changed)
-                _signal.Set(); // tasks may wait for it
-            if (changed || look || _saved.IsUrgent(view))
+                _changed.Set(); // tasks may be waiting for the maintenance
+            if (changed || fullCheck || _saved.IsUrgent(view))
                 Save(view);
         }
         finally
         {
-            _keeping.Release();
+            _maintenanceLock.Release();
         }
     }
 
@@ -473,60 +478,59 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// After a reboot the router is gone, and the managers may be unreachable for long, so the saved view is applied.
     /// An existing router is more current than the file.
     /// </summary>
-    private async Task BeginAsync(CancellationToken ct)
+    private async Task InitializeAsync(CancellationToken ct)
     {
         if (await new Tunnel(_programs, _settings).PublicKeyAsync(ct) is { Length: > 0 } key)
             Describe(before => before with { PublicKey = key });
         await UseSavedViewAsync(repairs: false, ct);
     }
 
-    /// <param name="repairs">also if the router exists, but it or the host's rules are broken</param>
+    /// <param name="repairs">also use it if the router exists, but it or the host's rules are broken</param>
     private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
     {
         if (Volatile.Read(ref _desired).View.Self != 0 || _saved.Load() is not { } view)
             return;
-        var space = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
-        if (File.Exists(space.Path) && (!repairs || await IsIntactAsync(space, ct)))
+        var netns = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
+        if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
             return;
         lock (_gate)
             if (_desired.View.Self == 0)
                 _desired = _desired with { View = view with { Number = 0 } };
     }
 
-    private async Task<bool> IsIntactAsync(RouterNamespace space, CancellationToken ct) =>
-        new Router(_programs, _settings, space).IsIntact()
+    private async Task<bool> IsIntactAsync(RouterNamespace netns, CancellationToken ct) =>
+        new Router(_programs, _settings, netns).IsIntact()
         && (await _programs.RunAsync(_settings.HostSpace, ["nft", "list", "tables"], "", ct))
             .Split('\n').Contains($"table {HostRules.Table}");
 
     /// <summary>Applies the current desired state, and completes the waiting tasks.</summary>
-    private async Task StepAsync(string problem, bool look, CancellationToken ct)
+    private async Task StepAsync(string problem, bool fullCheck, CancellationToken ct)
     {
-        await _working.WaitAsync(ct);
+        await _applyLock.WaitAsync(ct);
         try
         {
             NetworkIntent desired;
             ImmutableArray<WaitingTask> waiting;
             int count;
             lock (_gate)
-                (desired, waiting, count) = (_desired, [.. _waiting], _count);
+                (desired, waiting, count) = (_desired, [.. _waiting], _fullSyncs);
 
             // Until the managers send a view, the kernel's existing configuration is kept.
             if (_removed || desired.View.Self == 0)
                 return;
 
             // The files show that an earlier daemon has left a router, whose addresses may have to change.
-            var applies = problem.Length == 0 && (desired.NeedsRouter || _work is not null
-                || File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory));
+            var applies = problem.Length == 0 && (desired.NeedsRouter || _work is not null || HasEarlierFiles());
             if (applies)
             {
                 _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
 
                 // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
                 await _work.ApplyAsync(
-                    desired, look, () => PassToProxy(new RoutedState(desired, _routed?.Complete)),
+                    desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Complete)),
                     CancellationToken.None);
                 if (!_work.IsKept)
-                    _keep.Set();
+                    _maintain.Set();
             }
 
             // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
@@ -536,9 +540,11 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         }
         finally
         {
-            _working.Release();
+            _applyLock.Release();
         }
     }
+
+    private bool HasEarlierFiles() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);
 
     private void PassToProxy(RoutedState routed)
     {
@@ -551,7 +557,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         lock (_gate)
         {
-            var changed = count == _count && InForce < number;
+            var changed = count == _fullSyncs && InForce < number;
             if (changed)
                 Volatile.Write(ref _applied, number);
             return changed;
@@ -560,12 +566,12 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private void Finish(bool changed, string problem, NetworkIntent desired, ImmutableArray<WaitingTask> waiting)
     {
-        foreach (var one in waiting)
+        foreach (var task in waiting)
             if (problem.Length > 0)
-                one.Done.TrySetException(new NetworkException(problem));
-            else if (_work is { IsKept: true } work && ProxyConfigs.IsMeshReady(desired, work.Mesh, one.Task))
-                one.Done.TrySetResult(work.Mtu);
-        if (!Describe(problem.Length > 0 ? problem : _obstacle) && changed)
+                task.Done.TrySetException(new NetworkException(problem));
+            else if (_work is { IsKept: true } work && ProxyConfigs.IsMeshReady(desired, work.Mesh, task.Task))
+                task.Done.TrySetResult(work.Mtu);
+        if (!Describe(problem.Length > 0 ? problem : _joinError) && changed)
             Changed();
     }
 
@@ -576,8 +582,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         ImmutableArray<WaitingTask> waiting;
         lock (_gate)
             waiting = [.. _waiting];
-        foreach (var one in waiting)
-            one.Done.TrySetException(error as NetworkException ?? new NetworkException(error.Message, error));
+        foreach (var task in waiting)
+            task.Done.TrySetException(error as NetworkException ?? new NetworkException(error.Message, error));
         Describe(error.Message);
     }
 
@@ -640,7 +646,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <param name="Complete">
     /// the last set that was applied in full and so may be acknowledged, with the count of complete sets at that time
     /// </param>
-    private sealed record RoutedState(NetworkIntent Wishes, (ulong Number, int Count)? Complete);
+    private sealed record RoutedState(NetworkIntent Desired, (ulong Number, int Count)? Complete);
 
     /// <summary>A task that is waiting for its networks. Its result is their MTU.</summary>
     private sealed record WaitingTask(TaskId Task)

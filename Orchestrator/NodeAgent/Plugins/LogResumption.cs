@@ -1,37 +1,49 @@
 namespace Orchestrator.NodeAgent.Plugins;
 
-/// <summary>Numbers the lines of one reading of a log, and skips those up to a position. Pure.</summary>
-/// <param name="from">null to start at the oldest line</param>
+/// <summary>
+/// Resumes a log after a saved position. Runtimes have no offsets, so a position is a timestamp, a stream, and a number
+/// among that stream's lines with this timestamp. The log is reread from slightly earlier, and lines are skipped until
+/// the saved line appears. If a later line appears first, the saved one was rotated away, which is a gap. Pure.
+/// </summary>
+/// <param name="from">the saved position; null to start at the oldest line</param>
 internal sealed class LogResumption(SinkPosition? from)
 {
-    /// <summary>How far the times of stdout and stderr may be out of order.</summary>
+    /// <summary>How far the timestamps of stdout and stderr may be out of order.</summary>
     private static readonly TimeSpan Skew = TimeSpan.FromSeconds(1);
 
     private readonly SinkPosition?[] _last = new SinkPosition?[(int)LogStream.System + 1];
     private bool _isFirst = true;
 
-    /// <summary>Early enough to see the position's own line again, which shows that nothing was lost.</summary>
+    /// <summary>Where to start reading: early enough to see the saved line again.</summary>
     public DateTimeOffset? Since => from?.Time - Skew;
 
     public bool IsSeeking { get; private set; } = from is { Number: > 0 };
 
-    /// <param name="followsGap">the position's line has been rotated away, and perhaps later ones</param>
+    /// <param name="followsGap">the saved line has been rotated away, and perhaps later ones</param>
     /// <returns>the line's position; null if the line is not after <c>from</c></returns>
     public SinkPosition? Take(LogLine line, out bool followsGap)
     {
-        ref var last = ref _last[(int)line.Stream];
-        last = new SinkPosition
-        {
-            Time = line.Timestamp, Stream = line.Stream, Number = last?.Time == line.Timestamp ? last.Number + 1 : 1,
-        };
-        followsGap = _isFirst && line.Timestamp > from?.Time;
+        var position = Advance(line);
+        var startsAfterSaved = _isFirst && line.Timestamp > from?.Time;
         _isFirst = false;
         if (!IsSeeking)
-            return last;
-        var isPast = followsGap || line.Timestamp > (line.Stream == from!.Stream ? from.Time : from.Time + Skew);
+        {
+            followsGap = startsAfterSaved;
+            return position;
+        }
         // The log can also be rotated during the search, or between the position and a line of the other stream.
-        followsGap = isPast;
-        IsSeeking = !isPast && last != from;
-        return isPast ? last : null;
+        var skipUntil = line.Stream == from!.Stream ? from.Time : from.Time + Skew;
+        followsGap = startsAfterSaved || line.Timestamp > skipUntil;
+        IsSeeking = !followsGap && position != from;
+        return followsGap ? position : null;
+    }
+
+    private SinkPosition Advance(LogLine line)
+    {
+        var previous = _last[(int)line.Stream];
+        var number = previous is not null && previous.Time == line.Timestamp ? previous.Number + 1 : 1;
+        var position = new SinkPosition { Time = line.Timestamp, Stream = line.Stream, Number = number };
+        _last[(int)line.Stream] = position;
+        return position;
     }
 }

@@ -6,7 +6,8 @@ namespace Orchestrator.NodeAgent.Plugins;
 
 /// <summary>
 /// Copies one container's log into a sink's queue. A full queue only pauses this reader: the runtime's log files are
-/// the buffer, and the task never waits for them to be read.
+/// the buffer, and the task never waits for them to be read. A reader that was paused for long is "late": log rotation
+/// may have overtaken it, so it reopens the log at its position to detect a gap.
 /// </summary>
 internal sealed class SinkReader(
     SinkContainer saved, IContainerRuntime runtime, SinkProgress progress, ChannelWriter<SinkEntry> queue,
@@ -14,18 +15,18 @@ internal sealed class SinkReader(
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RefusalDelay = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan InspectLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan InspectTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>A reader that has waited longer for the queue may have been overtaken by the rotation.</summary>
+    /// <summary>A reader that has waited longer than this for the queue is late.</summary>
     private static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(1);
 
     /// <summary>A late reader that gets no line for this long has reached the end of its open files.</summary>
-    private static readonly TimeSpan IdleLimit = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(500);
 
     private SinkContainer _container = saved;
     private bool _wasRunning;
 
-    /// <summary>The container's progress at the runtime's last notice, which each reading may repeat.</summary>
+    /// <summary>The container's progress at the runtime's last system message, which a reopen may repeat.</summary>
     private SinkContainer? _noticed;
 
     private enum ReadEnd
@@ -42,7 +43,7 @@ internal sealed class SinkReader(
     /// <summary>The container no longer exists, and all its entries are queued.</summary>
     public bool IsRemoved { get; private set; }
 
-    /// <summary>Until the container has stopped and its log is read. May be called again after that.</summary>
+    /// <summary>Runs until the container has stopped and its log is read. May be called again after that.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         await Task.Yield();
@@ -110,20 +111,20 @@ internal sealed class SinkReader(
     private async Task<ReadEnd> CopyAsync(
         ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
         var (resumption, joiner, isGone) = (new LogResumption(_container.Position), new CharacterJoiner(), false);
         var options = new LogOptions { Follow = true, Since = resumption.Since };
         var opened = clock.GetUtcNow();
         var (paused, openingTime) = (TimeSpan.Zero, (TimeSpan?)null);
         // Opening scans the log. Counting that time keeps a large log from being scanned continually.
         bool IsLate() => paused > MaxLag + openingTime;
-        await foreach (var piece in runtime.LogsAsync(container, options, either.Token))
+        await foreach (var piece in runtime.LogsAsync(container, options, linked.Token))
         {
             idle.CancelAfter(Timeout.InfiniteTimeSpan);
             var line = joiner.Join(piece);
             if (line.Stream == LogStream.System)
             {
-                if (!resumption.IsSeeking && (_noticed is null || _noticed.Position != _container.Position))
+                if (!resumption.IsSeeking && IsNewNotice)
                     await queue.WriteAsync(new SinkEntry(_noticed = _container, line), ct);
                 continue;
             }
@@ -142,22 +143,29 @@ internal sealed class SinkReader(
                 continue;
             if (followsGap)
                 await GapAsync("lines may be missing: the log was rotated before it was read", line.Timestamp, ct);
-            // Recorded even while the sink is down, so that a rotation is noticed after a restart.
-            if (_container.Position is null)
-                progress.Put(_container with { Position = position with { Number = 0 } });
-            _container = _container with { Position = position, IsComplete = false };
+            AdvanceTo(position);
             var begin = clock.GetTimestamp();
             await queue.WriteAsync(new SinkEntry(_container, line), ct);
             var isCaughtUp = clock.GetUtcNow() - line.Timestamp < MaxLag;
             paused = isCaughtUp ? TimeSpan.Zero : paused + clock.GetElapsedTime(begin);
             if (IsLate() && _wasRunning && !isGone)
-                idle.CancelAfter(IdleLimit);
+                idle.CancelAfter(IdleTimeout);
         }
         return isGone || IsLate() ? ReadEnd.Late : ReadEnd.Complete;
     }
 
+    private bool IsNewNotice => _noticed is null || _noticed.Position != _container.Position;
+
+    private void AdvanceTo(SinkPosition position)
+    {
+        // The start is recorded even while the sink is down, so that a rotation is detected after a restart.
+        if (_container.Position is null)
+            progress.Put(_container with { Position = position with { Number = 0 } });
+        _container = _container with { Position = position, IsComplete = false };
+    }
+
     private Task<ContainerObservation?> InspectAsync(CancellationToken ct) =>
-        Timed.RunAsync(token => runtime.InspectAsync(_container.Id, token), InspectLimit, clock, ct);
+        Timed.RunAsync(token => runtime.InspectAsync(_container.Id, token), InspectTimeout, clock, ct);
 
     /// <summary>Reports a gap, unless the log had been read to its end.</summary>
     private async Task EndAsync(string reason, CancellationToken ct)

@@ -7,9 +7,9 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// Docker's client and those before version 0.5 move a domain with several requests: one service releases it or is
-/// removed, and another takes it. Nodes keep the earlier domains of these services in between, and then hold requests
-/// while the new owner starts. So they do if a deployment has to remove the old owner first. Pure.
+/// Bridges the move of a domain between two services of a stack. Docker's client, and clients before version 0.5, move
+/// it with several requests: one service releases it or is removed, and another takes it. A deployment may also have to
+/// remove the old owner first. Nodes keep the old domains in between, then queue requests while the new owner starts.
 /// </summary>
 /// <param name="IsTaken">the service has taken a domain, but does not serve it yet</param>
 internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
@@ -33,25 +33,27 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
             .Except(before.State.Service(new(id))?.IngressPorts ?? []).Any()));
         foreach (var moves in MovesOf(before, changed, state).GroupBy(move => (move.From.Namespace, move.From.Stack)))
         {
-            var (space, stack) = moves.Key;
-            var isInStack = moves.Select(move => move.To).OfType<Service>().DistinctBy(owner => owner.Id)
-                .ToLookup(owner => owner.Namespace == space && StackObjects.StackOf(owner) == stack);
-            var ids = moves.Select(move => move.From.Id.Value).Union(isInStack[true].Select(one => one.Key)).ToList();
-            var kept = ids.Select(id => before.Handovers.GetValueOrDefault(id))
-                .FirstOrDefault(one => one is { IsTaken: false }) ?? new(now, IsTaken: false);
-            var isDeploying = new StackRevisions(state.In(space), stack).Open is not null;
+            var (ns, stack) = moves.Key;
+            var newOwners = moves.Select(move => move.To).OfType<Service>().DistinctBy(owner => owner.Id)
+                .ToLookup(owner => owner.Namespace == ns && StackObjects.StackOf(owner) == stack);
+            var (ownersInStack, leavesStack) = (newOwners[true], newOwners[false].Any());
+            var ids = moves.Select(move => move.From.Id.Value).Union(ownersInStack.Select(owner => owner.Key)).ToList();
+            var current = ids.Select(id => before.Handovers.GetValueOrDefault(id))
+                .FirstOrDefault(existing => existing is { IsTaken: false }) ?? new(now, IsTaken: false);
+            var isDeploying = new StackRevisions(state.In(ns), stack).Open is not null;
             var isPending = isDeploying ? moves.Any(move => move.To is null) : moves.All(move => move.IsOnlyReleased);
-            if (isPending && kept.IsOpen(now) && !isInStack[false].Any() && !hasNewPorts.Value)
+            var keepsOldDomains = isPending && current.IsOpen(now) && !leavesStack && !hasNewPorts.Value;
+            if (keepsOldDomains)
                 foreach (var id in ids)
-                    next[id] = kept;
+                    next[id] = current;
             else
-                foreach (var owner in isInStack[true].Where(owner => IsStarting(state, owner.Id)))
+                foreach (var owner in ownersInStack.Where(owner => IsStarting(state, owner.Id)))
                     next[owner.Key] = new(now, IsTaken: true);
         }
         return next.ToImmutable();
     }
 
-    /// <summary>The clock may have been set back.</summary>
+    /// <summary>False after the timeout, and if the clock was set back.</summary>
     private bool IsOpen(DateTimeOffset now) => Since <= now && now < Since + (IsTaken ? StartLimit : Limit);
 
     private static IEnumerable<Move> MovesOf(RouteTable before, IEnumerable<string> changed, StateSnapshot state)
@@ -60,16 +62,16 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
         foreach (var id in changed)
         {
             if (before.Routes.Services.GetValueOrDefault(id)?.Service is not
-                { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes } told)
+                { Stack.Length: > 0, Http.Routes: { IsEmpty: false } routes } sent)
                 continue;
-            var service = state.Service(told.Id);
+            var service = state.Service(sent.Id);
             var own = (service is null ? [] : GatewayOptions.RoutesOf(RouteTakeovers.Served(state, service)))
                 .Select(GatewayOptions.NameOf).ToHashSet();
             var hasNewRoute = !own.IsSubsetOf(routes.Select(GatewayOptions.NameOf));
             foreach (var route in routes.ExceptBy(own, GatewayOptions.NameOf))
             {
                 var owner = index.OwnerOf(route.Host, route.Path);
-                yield return new Move(told, owner, owner is null && service is not null && !hasNewRoute);
+                yield return new Move(sent, owner, owner is null && service is not null && !hasNewRoute);
             }
         }
     }
@@ -78,7 +80,8 @@ internal sealed record DomainHandover(DateTimeOffset Since, bool IsTaken)
         && (service.Spec.Mode.IsPerNode || state.ReplicasOf(service) > 0)
         && !state.TasksOf(id).Values.Any(task => task.Status is { Serves: true, Detected.Listening.IsEmpty: false });
 
-    /// <summary>A route that nodes have for a service that no longer owns it.</summary>
-    /// <param name="IsOnlyReleased">looks like a handover even if the client records no deployment</param>
+    /// <summary>A route that the nodes still have for a service that no longer owns it.</summary>
+    /// <param name="IsOnlyReleased">the route has no new owner, and its service still exists and has no new route; this
+    /// counts as a handover even if the client records no deployment</param>
     private sealed record Move(RoutedService From, Service? To, bool IsOnlyReleased);
 }

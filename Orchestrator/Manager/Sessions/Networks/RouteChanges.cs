@@ -28,7 +28,7 @@ internal sealed class RouteChanges
             _services.UnionWith(RemovalOrder.Waiting(after));
         if (_services.Count > 0)
             _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnFormerRoutes).Select(service => service.Key));
-        // It may have claimed a path that another service still serves for its older tasks.
+        // An updated service may have taken over a path that another service still serves for its older tasks.
         if (_services.Any(id => after.Services.GetValueOrDefault(id) is { } service
             && service.Revision != before.Services.GetValueOrDefault(id)?.Revision))
             _services.UnionWith(RouteClaims.Owners(after, RouteClaims.OnEarlierRules).Select(service => service.Key));
@@ -81,9 +81,7 @@ internal sealed class RouteChanges
     private void Inspect(MapChange<Node> node)
     {
         _nodes.Add(node.Key);
-        if (IsReached(node.Before) == IsReached(node.After) && node.Before?.Number == node.After?.Number
-            && Primaries.MayHostPrimary(node.Before) == Primaries.MayHostPrimary(node.After)
-            && MayCarryTraffic(node.Before) == MayCarryTraffic(node.After))
+        if (HasSameRouting(node.Before, node.After))
             return;
         foreach (var task in _before.TasksOn(new(node.Key)).Values.Concat(_after.TasksOn(new(node.Key)).Values))
             if (!task.Addresses.IsEmpty)
@@ -94,21 +92,7 @@ internal sealed class RouteChanges
 
     private void Inspect(ServiceTask? before, ServiceTask? after)
     {
-        if (before is not null && after is not null
-            && before.NodeId == after.NodeId
-            && before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
-            && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
-            && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
-            && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
-            && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
-            && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
-            && before.IsIsolated == after.IsIsolated
-            && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
-            && !Primaries.Differ(before, after)
-            && !PlannedOutages.Differ(before, after)
-            && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
-            && before.Status.Detected == after.Status.Detected
-            && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan()))
+        if (before is not null && after is not null && HasSameEndpoint(before, after) && HasSameState(before, after))
             return;
         if (before is { Addresses.IsEmpty: false } || after is { Addresses.IsEmpty: false })
             _services.Add((after ?? before)!.ServiceId.Value);
@@ -117,6 +101,30 @@ internal sealed class RouteChanges
         if (after?.NodeId is { } host && IsOnNetworks(_after, after))
             _hosts.Add(host.Value);
     }
+
+    private static bool HasSameRouting(Node? before, Node? after) =>
+        IsReached(before) == IsReached(after) && before?.Number == after?.Number
+        && Primaries.MayHostPrimary(before) == Primaries.MayHostPrimary(after)
+        && MayCarryTraffic(before) == MayCarryTraffic(after);
+
+    private static bool HasSameEndpoint(ServiceTask before, ServiceTask after) =>
+        before.NodeId == after.NodeId
+        && before.Status.Container?.ContainerId == after.Status.Container?.ContainerId
+        && before.Status.Detected == after.Status.Detected
+        && before.Addresses.AsSpan().SequenceEqual(after.Addresses.AsSpan());
+
+    /// <summary>Compares the parts of a task's state on which its route depends.</summary>
+    private static bool HasSameState(ServiceTask before, ServiceTask after) =>
+        before.Status.State.HoldsResources() == after.Status.State.HoldsResources()
+        && ServiceRoutes.Serves(before) == ServiceRoutes.Serves(after)
+        && ServiceRoutes.MayResume(before) == ServiceRoutes.MayResume(after)
+        && ServiceRoutes.IsWanted(before) == ServiceRoutes.IsWanted(after)
+        && ServiceRoutes.IsTakingOver(before) == ServiceRoutes.IsTakingOver(after)
+        && SingleReplicas.IsStarting(before) == SingleReplicas.IsStarting(after)
+        && before.IsIsolated == after.IsIsolated
+        && before.Status.AwaitsLongRequest == after.Status.AwaitsLongRequest
+        && !Primaries.Differ(before, after)
+        && !PlannedOutages.Differ(before, after);
 
     private static bool IsOnNetworks(StateSnapshot state, ServiceTask task) =>
         !task.Addresses.IsEmpty || !state.SpecOf(task).Template.Networks.IsEmpty;

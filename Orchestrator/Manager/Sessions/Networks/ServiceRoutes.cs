@@ -12,7 +12,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>A service and its tasks, as sent to the nodes. Pure.</summary>
+/// <summary>
+/// A service and its tasks, as sent to the nodes. Each <c>Routed</c> record is one row of their routing table. Pure.
+/// </summary>
 internal sealed record ServiceRoutes
 {
     public static ServiceRoutes None { get; } = new();
@@ -47,8 +49,7 @@ internal sealed record ServiceRoutes
             return null;
         var (tasks, networks) = (new List<RoutedTask>(), new SortedSet<string>(StringComparer.Ordinal));
         var hasDomain = sent?.Http is { Routes.IsEmpty: false };
-        var isPublished = hasDomain || service is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
-            || WorkloadPorts.MayHaveClients(state, service) || sent?.Http is { IsAuthServer: true };
+        var isPublished = hasDomain || HasOtherEntryPoint(state, stored, service, sent);
         var isLastResort = !state.TasksOf(id).Values.Any(
             task => Serves(task) && task.NodeId is { } node && RouteChanges.IsReached(state.Node(node)));
         if (sent is not null && service is not null && isLastResort)
@@ -62,8 +63,7 @@ internal sealed record ServiceRoutes
                 row = row with { IsStandby = true };
             tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
-            isPublished |= state.SpecOf(task).Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
-                || (service is null && GatewayOptions.Domains.IsSet(state.SpecOf(task)));
+            isPublished |= IsPublishedBy(state.SpecOf(task), isRemoved: service is null);
         }
         networks.UnionWith(sent?.Endpoints.Select(endpoint => endpoint.Network.Value) ?? []);
         if (sent is null && tasks.Count == 0)
@@ -99,7 +99,16 @@ internal sealed record ServiceRoutes
     /// <param name="carried">the networks that are sent to the node</param>
     public bool IsVisibleTo(ImmutableArray<NetworkId> carried) => IsPublished || Networks.Any(carried.Contains);
 
-    /// <summary>The domains keep their access rules, certificates and target ports.</summary>
+    private static bool HasOtherEntryPoint(
+        StateSnapshot state, Service? stored, Service? served, RoutedService? row) =>
+        served is { IngressPorts.IsEmpty: false } || HadDomain(state, stored)
+        || WorkloadPorts.MayHaveClients(state, served) || row?.Http is { IsAuthServer: true };
+
+    private static bool IsPublishedBy(ServiceSpec taskSpec, bool isRemoved) =>
+        taskSpec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true
+        || (isRemoved && GatewayOptions.Domains.IsSet(taskSpec));
+
+    /// <summary>Keeps the previous domains, with their access rules, certificates and target ports.</summary>
     private ServiceRoutes WithDomainsOf(ServiceRoutes before, StateSnapshot state)
     {
         // Another service may already have the addresses and ports of a removed one.
@@ -116,13 +125,13 @@ internal sealed record ServiceRoutes
         return this with
         {
             Service = row with { Http = http },
-            Tasks = http.Routes.IsEmpty ? Tasks : Merge(before.Tasks, [.. Tasks.Values.Select(Kept)]),
+            Tasks = http.Routes.IsEmpty ? Tasks : Merge(before.Tasks, [.. Tasks.Values.Select(WithPreviousPort)]),
             IsPublished = true,
             Certificates = before.Certificates,
             Inputs = before.Inputs,
         };
 
-        RoutedTask Kept(RoutedTask task)
+        RoutedTask WithPreviousPort(RoutedTask task)
         {
             if (!before.Tasks.TryGetValue(task.Id.Value, out var known))
                 return task;
@@ -134,7 +143,7 @@ internal sealed record ServiceRoutes
         }
     }
 
-    /// <summary>A client waits for a planned successor, but a member may need its peers to become ready.</summary>
+    /// <summary>Connections wait for a planned replacement, unless cluster members must reach it to start.</summary>
     private static RoutedService WithoutServingTask(StateSnapshot state, Service service, RoutedService row)
     {
         var starting = SingleReplicas.StartingTaskOf(state, service);
@@ -151,41 +160,48 @@ internal sealed record ServiceRoutes
 
     /// <summary>Returns a row only if the task is on its node and is reachable there.</summary>
     /// <param name="isLastResort">no task serves on a node that is up, so those on nodes that are down are used</param>
-    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool isLastResort) =>
-        !task.Addresses.IsEmpty && task.Status.State.HoldsResources()
-            && task.NodeId is { } id && state.Node(id) is { } node
-        && (RouteChanges.IsReached(node) || (RouteChanges.MayCarryTraffic(node)
-            && ((isLastResort && Serves(task)) || task.Status.IsPrimary
-                || (IsWanted(task) && IsStateful(state, task)))))
-            ? new RoutedTask
-            {
-                Id = task.Id,
-                Service = task.ServiceId,
-                Name = state.NameOf(task),
-                Namespace = state.SpecOf(task).Namespace,
-                Node = node.Number,
-                Addresses = WorkloadPorts.Reachable(state, task, service, DefaultRouteFirst(state, task)),
-                Aliases = TaskAliases.Of(task, state.SpecOf(task), node),
-                Subdomain = IdentityOptions.Subdomain.Of(state.SpecOf(task)),
-                IsWanted = IsWanted(task),
-                Revision = task.Revision,
-                HttpPort = service is null ? 0 : TargetPorts.Of(state, service, task),
-                Targets = service is null ? [] : TargetPorts.TargetsOf(state, service, task),
-                Nameservers = state.SpecOf(task).Template.Container.Dns?.Nameservers ?? [],
-                HasEngineNetwork = state.SpecOf(task).Template.Networks.Any(
-                    joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
-                Serves = isLastResort
-                    ? Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service)
-                    : Serves(task) && RouteChanges.IsReached(node),
-                IsSuspended = MayResume(task) && !Serves(task) && !task.Status.AwaitsLongRequest,
-                IsTakingOver = isLastResort && IsTakingOver(task),
-                Ports = service is null || service.TemplateRevision == task.Revision
-                    ? []
-                    : OtherPorts(WorkloadPorts.Of(state, task, service), service.IngressPorts),
-            }
-            : null;
+    private static RoutedTask? RowOf(StateSnapshot state, ServiceTask task, Service? service, bool isLastResort)
+    {
+        if (task.Addresses.IsEmpty || !task.Status.State.HoldsResources())
+            return null;
+        if (task.NodeId is not { } id || state.Node(id) is not { } node)
+            return null;
+        if (!RouteChanges.IsReached(node) && !StaysRoutedOnDownNode(state, task, node, isLastResort))
+            return null;
+        var spec = state.SpecOf(task);
+        return new RoutedTask
+        {
+            Id = task.Id,
+            Service = task.ServiceId,
+            Name = state.NameOf(task),
+            Namespace = spec.Namespace,
+            Node = node.Number,
+            Addresses = WorkloadPorts.Reachable(state, task, service, DefaultRouteFirst(state, task)),
+            Aliases = TaskAliases.Of(task, spec, node),
+            Subdomain = IdentityOptions.Subdomain.Of(spec),
+            IsWanted = IsWanted(task),
+            Revision = task.Revision,
+            HttpPort = service is null ? 0 : TargetPorts.Of(state, service, task),
+            Targets = service is null ? [] : TargetPorts.TargetsOf(state, service, task),
+            Nameservers = spec.Template.Container.Dns?.Nameservers ?? [],
+            HasEngineNetwork = spec.Template.Networks.Any(
+                joined => task.Addresses.All(address => address.Network.Value != joined.Network)),
+            Serves = isLastResort
+                ? Serves(task) || MayResume(task) || ServesUntilItStops(state, task, service)
+                : Serves(task) && RouteChanges.IsReached(node),
+            IsSuspended = MayResume(task) && !Serves(task) && !task.Status.AwaitsLongRequest,
+            IsTakingOver = isLastResort && IsTakingOver(task),
+            Ports = service is null || service.TemplateRevision == task.Revision
+                ? []
+                : OtherPorts(WorkloadPorts.Of(state, task, service), service.IngressPorts),
+        };
+    }
 
-    /// <summary>Otherwise all other requests would be held until the long one has ended.</summary>
+    private static bool StaysRoutedOnDownNode(StateSnapshot state, ServiceTask task, Node node, bool isLastResort) =>
+        RouteChanges.MayCarryTraffic(node)
+        && ((isLastResort && Serves(task)) || task.Status.IsPrimary || (IsWanted(task) && IsStateful(state, task)));
+
+    /// <summary>A task whose stop waits for a long request keeps serving, or all other requests would wait.</summary>
     private static bool ServesUntilItStops(StateSnapshot state, ServiceTask task, Service? service) =>
         task.Status is { AwaitsLongRequest: true, State: TaskState.Running } && service is not null
         && PlannedOutages.Interrupts(state, service);
@@ -197,8 +213,8 @@ internal sealed record ServiceRoutes
     };
 
     /// <summary>
-    /// It has local data, or writes to shared storage. Other replicas are no substitute for such a task: its peers need
-    /// its name and its route.
+    /// The task has local data, or writes to shared storage. Other replicas are no substitute for it: its peers need
+    /// its DNS name and its route.
     /// </summary>
     private static bool IsStateful(StateSnapshot state, ServiceTask task) =>
         LocalData.Has(state, task) || WritableMounts.Of(state.SpecOf(task).Template).Any();
@@ -231,9 +247,9 @@ internal sealed record ServiceRoutes
 
         uint TargetOf(PortConfig port)
         {
-            var known = own.Where(had => had.Mode == port.Mode && had.Protocol == port.Protocol).ToArray();
-            return (known.FirstOrDefault(had => had.Published == port.Published)
-                ?? known.FirstOrDefault(had => had.Target == port.Target))?.Target ?? 0;
+            var known = own.Where(old => old.Mode == port.Mode && old.Protocol == port.Protocol).ToArray();
+            return (known.FirstOrDefault(old => old.Published == port.Published)
+                ?? known.FirstOrDefault(old => old.Target == port.Target))?.Target ?? 0;
         }
     }
 
@@ -242,8 +258,8 @@ internal sealed record ServiceRoutes
         && !task.IsIsolated && (task.Suspension is null || Suspensions.HasResumed(task));
 
     /// <summary>
-    /// Its node may resume the task while no manager can update the routes. It therefore keeps the traffic that no
-    /// other task could take.
+    /// True for a task that is suspended, as for a backup. Its node may resume it while no manager can update the
+    /// routes, so it keeps the traffic that no other task could take.
     /// </summary>
     public static bool MayResume(ServiceTask task) => task.Suspension is not null && IsWanted(task)
         && task.Suspension.PhaseIn(task.Status) is not null;
@@ -304,13 +320,13 @@ internal sealed record ServiceRoutes
         return merged.ToImmutable();
     }
 
-    private static bool AreEqual(RoutedTask one, RoutedTask other) =>
-        one.Serves == other.Serves && one.Node == other.Node && one.Name == other.Name
-        && one.IsTakingOver == other.IsTakingOver && one.IsStandby == other.IsStandby
-        && one.HttpPort == other.HttpPort && one.Revision == other.Revision && one.IsSuspended == other.IsSuspended
-        && one.IsWanted == other.IsWanted && one.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
-        && one.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
-        && one.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan()) && one.Targets.SequenceEqual(other.Targets);
+    private static bool AreEqual(RoutedTask left, RoutedTask other) =>
+        left.Serves == other.Serves && left.Node == other.Node && left.Name == other.Name
+        && left.IsTakingOver == other.IsTakingOver && left.IsStandby == other.IsStandby
+        && left.HttpPort == other.HttpPort && left.Revision == other.Revision && left.IsSuspended == other.IsSuspended
+        && left.IsWanted == other.IsWanted && left.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
+        && left.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())
+        && left.Ports.AsSpan().SequenceEqual(other.Ports.AsSpan()) && left.Targets.SequenceEqual(other.Targets);
 
     private bool IsSameAs(ServiceRoutes other) =>
         ReferenceEquals(Service, other.Service) && ReferenceEquals(Tasks, other.Tasks)

@@ -5,14 +5,14 @@ using TaskMap = Orchestrator.Core.Primitives.Collections.SortedMap<Orchestrator.
 namespace Orchestrator.Manager.Sessions.Secrets;
 
 /// <summary>
-/// The fetches for one session's tasks. They run beside the session, which only collects their results, so a slow
-/// plugin delays no assignment.
+/// Fetches the secrets of one session's tasks from their plugins. The fetches run in the background and the session
+/// only collects their results, so a slow plugin delays no assignment.
 /// </summary>
 /// <param name="wake">called from any thread when there is a result</param>
 internal sealed class SessionSecrets(NodeId node, SecretFetcher fetcher, Action wake) : IAsyncDisposable
 {
     /// <summary>Keeps a frame below 16 MiB.</summary>
-    private const int MostInFrame = 32;
+    private const int MaxPerFrame = 32;
 
     private readonly Dictionary<(TaskId Task, FileId Secret), Task> _fetches = [];
     private readonly ConcurrentQueue<ProvidedSecret> _results = new();
@@ -23,12 +23,16 @@ internal sealed class SessionSecrets(NodeId node, SecretFetcher fetcher, Action 
     /// <returns>the results that have arrived since the last call</returns>
     public IEnumerable<TaskFileSet> Next(StateSnapshot state)
     {
-        if (state.TasksOn(node) is var tasks && !ReferenceEquals(tasks, _tasks))
-            Follow(state, _tasks = tasks);
+        var tasks = state.TasksOn(node);
+        if (!ReferenceEquals(tasks, _tasks))
+        {
+            _tasks = tasks;
+            ReconcileFetches(state, tasks);
+        }
         var results = new List<ProvidedSecret>();
         while (_results.TryDequeue(out var result))
             results.Add(result);
-        return results.Chunk(MostInFrame).Select(some => new TaskFileSet { Provided = [.. some] });
+        return results.Chunk(MaxPerFrame).Select(chunk => new TaskFileSet { Provided = [.. chunk] });
     }
 
     public async ValueTask DisposeAsync()
@@ -38,7 +42,7 @@ internal sealed class SessionSecrets(NodeId node, SecretFetcher fetcher, Action 
         _stop.Dispose();
     }
 
-    private void Follow(StateSnapshot state, TaskMap tasks)
+    private void ReconcileFetches(StateSnapshot state, TaskMap tasks)
     {
         foreach (var (key, fetch) in _fetches)
             if (fetch.IsCompleted && !(state.Task(key.Task) is { } task && SecretFetcher.NeedsValues(task)))

@@ -4,12 +4,12 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <param name="Addresses">all other managers for the leader, else the leader; an empty address is unknown</param>
+/// <param name="Addresses">for the leader, all other managers; for a follower, the leader; empty if unknown</param>
 internal sealed record HistorySources(bool IsLeader, ImmutableArray<string> Addresses);
 
 /// <summary>
-/// Completes this manager's copy. A follower fetches from the leader. The leader fetches from all other managers, and
-/// only then downsamples, so that a gap in its own copy does not reach the coarser tiers.
+/// Fills the gaps in this manager's usage history. A follower fetches from the leader. The leader fetches from all
+/// other managers, and only then downsamples, so that its own gaps do not reach the coarser tiers (resolutions).
 /// </summary>
 internal sealed partial class HistoryReplication(
     HistoryStore history, Func<HistorySources> sources,
@@ -55,7 +55,7 @@ internal sealed partial class HistoryReplication(
                     Downsample(finer, tier);
     }
 
-    /// <returns>whether the manager has more</returns>
+    /// <returns>whether the manager has more frames to copy</returns>
     private async Task<bool> CopyAsync(string manager, CancellationToken ct)
     {
         try
@@ -66,8 +66,8 @@ internal sealed partial class HistoryReplication(
                 var hasMore = HistoryExchange.Store(history, request, await fetch(manager, request, ct));
                 if (hasMore && history.IsWritable)
                     continue;
-                _due[manager] = _clock.Now
-                    + (_sources.IsLeader ? LeaderInterval : history.IsWritable ? TimeSpan.Zero : RetryInterval);
+                var followerDelay = history.IsWritable ? TimeSpan.Zero : RetryInterval;
+                _due[manager] = _clock.Now + (_sources.IsLeader ? LeaderInterval : followerDelay);
                 return false;
             }
             return true;
@@ -82,7 +82,7 @@ internal sealed partial class HistoryReplication(
 
     private void Downsample(HistoryTier finer, HistoryTier tier)
     {
-        // The recorder stores a frame up to one step late. The newest frame shows how far it is.
+        // The recorder stores a frame up to one step late, so the newest frame marks the end of the complete data.
         var now = Now;
         var newest = history.FrameStarts(HistoryTier.Finest).Where(start => start <= now).DefaultIfEmpty().Max();
         var completeUntil = Math.Max(newest + HistoryTier.Finest.Step, now - tier.Step);

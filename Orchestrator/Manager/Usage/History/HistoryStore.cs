@@ -6,8 +6,8 @@ using Orchestrator.Control.Usage.History;
 namespace Orchestrator.Manager.Usage.History;
 
 /// <summary>
-/// This manager's copy of the usage history. Thread-safe; readers do not wait for writers. A disk error is logged and
-/// leaves a gap, and is never thrown.
+/// This manager's copy of the usage history. A tier is one resolution, and a frame holds the rows of one time step.
+/// Thread-safe; readers do not wait for writers. A disk error is logged and leaves a gap, and is never thrown.
 /// </summary>
 internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
 {
@@ -45,7 +45,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     public bool Has(HistoryTier tier, long start) =>
         Buffered(tier, start) is not null || _tiers.Value[tier.Step].With(start) is not null;
 
-    /// <summary>In no order. A frame that is being written may appear twice.</summary>
+    /// <summary>Unordered. A frame that is being written may appear twice.</summary>
     public IEnumerable<long> FrameStarts(HistoryTier tier) =>
         (tier == HistoryTier.Finest ? _buffered.Keys : []).Concat(_tiers.Value[tier.Step].FrameStarts);
 
@@ -111,7 +111,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
         }
         return new(first, step, rows.DrainToImmutable());
 
-        // The newest steps are not downsampled yet, so a finer tier stands in for a missing frame.
+        // The newest steps are not downsampled yet, so a missing frame is read from a finer tier.
         void Collect(HistoryTier source, long begin, long end)
         {
             for (var start = begin; start < end; start += source.Step)
@@ -154,7 +154,10 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
     private HistoryRow? Find(HistoryTier tier, long start, ulong key, ref int position)
     {
         if (Buffered(tier, start) is { } rows)
-            return Array.FindIndex(rows, row => row.Key == key) is >= 0 and var at ? rows[at] : null;
+        {
+            var index = Array.FindIndex(rows, row => row.Key == key);
+            return index >= 0 ? rows[index] : null;
+        }
         try
         {
             return _tiers.Value[tier.Step].With(start)?.Find(start, key, ref position);

@@ -40,7 +40,7 @@ internal static class GatewayRequests
         var target = exchange.Target;
         var token = ChallengeToken(target);
 
-        // The response depends only on the account key, so every node can give it for any order.
+        // The response depends only on the account key, so every node can serve any ACME challenge.
         if (!token.IsEmpty && table.AcmeThumbprint.Length > 0 && table.Hosts.Exact(host) is { UsesAcme: true })
             return new LocalReply(StatusCodes.Status200OK, $"{token}.{table.AcmeThumbprint}");
         var (route, hasDotSegment) = table.Match(host, target);
@@ -58,10 +58,16 @@ internal static class GatewayRequests
             rules.Reserved?.RemoveFrom(headers);
         }
 
-        // A task may answer the challenges of a name whose certificate it obtains itself. A browser must never be
+        return ApplyRules(exchange, table, route, host, isChallenge: !token.IsEmpty);
+    }
+
+    private static LocalReply? ApplyRules(
+        Exchange exchange, ProxyTable table, GatewayRoute route, ReadOnlySpan<char> host, bool isChallenge)
+    {
+        // A task may serve the challenges of a name whose certificate it obtains itself. A browser must never be
         // asked for a password without TLS.
         var wantsHttps = route.Policy.RedirectsToHttps && route.Spec.Tls != CertificateSource.None
-            && (token.IsEmpty || route.Rules.RequiresLogin);
+            && (!isChallenge || route.Rules.RequiresLogin);
         if (route.Spec.RedirectTo.Length > 0)
             return Redirect(exchange, table, route.Spec.RedirectTo, wantsHttps || exchange.IsHttps);
         if (wantsHttps && !exchange.IsHttps)
@@ -74,8 +80,9 @@ internal static class GatewayRequests
         if (route.StripsPrefix)
         {
             // The relative links of a page resolve below the prefix only if its address ends with a slash.
+            var (target, request) = (exchange.Target, exchange.Http.Request);
             if (RequestPath.PathOf(target).SequenceEqual(route.Spec.Path)
-                && HttpMethods.IsGet(exchange.Http.Request.Method) && headers.Accept.ToString().Contains("text/html"))
+                && HttpMethods.IsGet(request.Method) && request.Headers.Accept.ToString().Contains("text/html"))
                 return LocalReply.Redirect(target.Insert(route.Spec.Path.Length, "/"));
             exchange.ForwardedTarget = RequestPath.WithoutSegments(target, route.Spec.Path.Count('/'));
         }

@@ -3,22 +3,22 @@ using System.Net;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>What the cluster itself knows about a question, as a pure function.</summary>
+/// <summary>Answers a DNS query from the cluster's own names, or decides to forward it upstream. Pure.</summary>
 internal static class ClusterResolver
 {
-    /// <summary>Tasks come and go.</summary>
-    private const int TaskSeconds = 5;
+    /// <summary>The TTL of task addresses, which change often.</summary>
+    private const int TaskTtl = 5;
 
-    /// <summary>A service keeps its address as long as it lives.</summary>
-    private const int VirtualSeconds = 600;
+    /// <summary>The TTL of a virtual IP, which is stable for the service's lifetime.</summary>
+    private const int VirtualIpTtl = 600;
 
-    /// <summary>CNAME records in one response; more are taken for a loop.</summary>
+    /// <summary>The maximum CNAME records in one response; more are treated as a loop.</summary>
     private const int MaxAliases = 8;
 
     private const int MailType = 15;
     private const int AnyType = 255;
 
-    /// <param name="isStream">over TCP, where an answer may have any length</param>
+    /// <param name="isStream">the query came over TCP, so the response is not limited to the UDP size</param>
     internal static NamesDecision Decide(DnsOrigin origin, ReadOnlyMemory<byte> message, bool isStream, Chance chance)
     {
         var bytes = message.Span;
@@ -29,41 +29,46 @@ internal static class ClusterResolver
         if (DnsQuery.Parse(message) is not { } query)
             return new NamesDecision(DnsReply.Fail(bytes, null, DnsReply.Malformed), null);
 
-        var room = isStream ? ushort.MaxValue : query.Room;
+        var maxBytes = isStream ? ushort.MaxValue : query.Room;
         if (!query.IsInternet || query.Name.Length == 0)
             return Forward(origin, query);
-        if (query.Type is DnsReply.PointerType or AnyType && Reversed(query.Name) is { } address)
-            return NameLookup.NameOf(origin, address) is { } owner && DnsReply.Of(owner, TaskSeconds) is { } record
-                ? new NamesDecision(DnsReply.Answer(query, [record], room), null)
+        if (query.Type is DnsReply.PointerType or AnyType && ParseReverseName(query.Name) is { } address)
+            return NameLookup.NameOf(origin, address) is { } owner && DnsReply.Of(owner, TaskTtl) is { } record
+                ? new NamesDecision(DnsReply.Answer(query, [record], maxBytes), null)
                 : Forward(origin, query);
-        return Resolve(origin, query, room, chance);
+        return Resolve(origin, query, maxBytes, chance);
     }
 
-    private static NamesDecision Resolve(DnsOrigin origin, DnsQuery query, int room, Chance chance)
+    /// <summary>Follows the cluster's CNAME records, then answers or forwards the query for the last name.</summary>
+    private static NamesDecision Resolve(DnsOrigin origin, DnsQuery query, int maxBytes, Chance chance)
     {
         var (name, chain) = (query.Name, ImmutableArray<DnsRecord>.Empty);
         var found = NameLookup.Find(origin, name);
         for (; found is { Alias.Length: > 0 }; found = NameLookup.Find(origin, name))
         {
-            if (chain.Length == MaxAliases || DnsReply.Of(found.Alias, TaskSeconds, DnsReply.AliasType) is not { } next)
+            if (chain.Length == MaxAliases || DnsReply.Of(found.Alias, TaskTtl, DnsReply.AliasType) is not { } next)
                 return Fail(query, DnsReply.Failed);
             (name, chain) = (found.Alias, chain.Add(next with { Owner = chain.LastOrDefault()?.Data }));
             if (query.Type is not (DnsReply.AddressType or DnsReply.Address6Type))
-                return new NamesDecision(DnsReply.Answer(query, chain, room), null);
+                return new NamesDecision(DnsReply.Answer(query, chain, maxBytes), null);
         }
 
         var isInZone = NameLookup.IsInZone(origin, name);
-        if (found is not null && (Records(found, query.Type, chance) ?? (isInZone ? [] : null)) is { } records)
-            return new NamesDecision(
-                DnsReply.Answer(
-                    query, chain.Concat(records.Select(one => one with { Owner = chain.LastOrDefault()?.Data })), room),
-                null);
+        var records = found is null ? null : Records(found, query.Type, chance);
+        if (records is not null)
+        {
+            var owned = records.Select(record => record with { Owner = chain.LastOrDefault()?.Data });
+            return new NamesDecision(DnsReply.Answer(query, chain.Concat(owned), maxBytes), null);
+        }
+        // A name in the cluster's zone is never forwarded: it has no record of this type, or does not exist.
+        if (isInZone && found is not null)
+            return new NamesDecision(DnsReply.Answer(query, chain, maxBytes), null);
         if (isInZone)
             return Fail(query, DnsReply.Unknown);
         var decision = Forward(origin, query);
         if (chain.IsEmpty || decision.Elsewhere is null)
             return decision;
-        var alias = new DnsAlias(query, chain, room);
+        var alias = new DnsAlias(query, chain, maxBytes);
         return new NamesDecision(null, alias.TargetQuery()) { Alias = alias };
     }
 
@@ -78,7 +83,7 @@ internal static class ClusterResolver
     private static IEnumerable<DnsRecord>? Records(FoundName found, int type, Chance chance)
     {
         if (type == DnsReply.ServiceType)
-            return found.Endpoints?.Select(endpoint => DnsReply.Of(endpoint, TaskSeconds)).OfType<DnsRecord>();
+            return found.Endpoints?.Select(endpoint => DnsReply.Of(endpoint, TaskTtl)).OfType<DnsRecord>();
 
         // As in Docker, other types are forwarded: a host name may also be a public name, with TXT or CAA records.
         // The empty answer for MX makes a mail client use the name's address (RFC 5321, section 5.1).
@@ -87,14 +92,14 @@ internal static class ClusterResolver
         var named = found.Addresses;
 
         // A service name can be removed, or be hidden by another with the same DNS name.
-        var seconds = named.IsVirtual && found.Endpoints is null ? VirtualSeconds : TaskSeconds;
+        var seconds = named.IsVirtual && found.Endpoints is null ? VirtualIpTtl : TaskTtl;
         var texts = (type is DnsReply.AddressType or AnyType ? named.V4 : [])
             .Concat(type is DnsReply.Address6Type or AnyType ? named.V6 : []);
         return Shuffled([.. texts], chance).Select(text => DnsReply.Of(IPAddress.Parse(text), seconds));
     }
 
     /// <summary>The address in <c>5.1.0.10.in-addr.arpa</c>, or in the 32 digits before <c>ip6.arpa</c>.</summary>
-    private static IPAddress? Reversed(string name)
+    private static IPAddress? ParseReverseName(string name)
     {
         var parts = name.Split('.');
         Array.Reverse(parts);
@@ -107,7 +112,7 @@ internal static class ClusterResolver
             : null;
     }
 
-    /// <summary>Each task is the first one equally often; only as much is shuffled as is read.</summary>
+    /// <summary>A lazy Fisher-Yates shuffle, so that each task comes first equally often.</summary>
     private static IEnumerable<string> Shuffled(string[] texts, Chance chance)
     {
         for (var i = 0; i < texts.Length; i++)
@@ -119,9 +124,9 @@ internal static class ClusterResolver
     }
 }
 
-/// <summary>What to do with a message; nothing, when both are null.</summary>
-/// <param name="Reply">the cluster knows</param>
-/// <param name="Elsewhere">an upstream server may know</param>
+/// <summary>How to handle a DNS message. It is dropped if both values are null.</summary>
+/// <param name="Reply">the cluster's own response</param>
+/// <param name="Elsewhere">the query to forward upstream</param>
 internal readonly record struct NamesDecision(byte[]? Reply, DnsQuery? Elsewhere)
 {
     /// <summary>Set if <see cref="Elsewhere"/> is about the target of a CNAME record.</summary>

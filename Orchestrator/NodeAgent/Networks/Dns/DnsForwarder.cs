@@ -24,7 +24,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <summary>The engine tries three servers, for four seconds each.</summary>
     private static readonly TimeSpan EngineTimeout = TimeSpan.FromSeconds(12);
 
-    /// <summary>After that the host's first server is first again: it may know names that the others do not.</summary>
+    /// <summary>The host's first server is then preferred again: it may have names that the others lack.</summary>
     internal static readonly TimeSpan PreferenceLifetime = TimeSpan.FromSeconds(30);
 
     /// <summary>Open queries that were sent from a client's namespace.</summary>
@@ -68,37 +68,41 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
     /// <summary>Detects a forwarding loop: whether this forwarder sent the query itself.</summary>
     internal bool HasSent(DnsQuery query) => _sent.ContainsKey((DnsQuery.Number(query.Message.Span, 0), query.Name));
 
+    /// <summary>
+    /// Queries the servers one after another without waiting for timeouts. The first NOERROR or NXDOMAIN reply wins;
+    /// otherwise the last error reply is returned, or SERVFAIL.
+    /// </summary>
     private async Task<byte[]> QueryStaggeredAsync(
-        ImmutableArray<IPEndPoint> candidates, DnsQuery query, Func<IPEndPoint, CancellationToken, Task<byte[]?>> ask,
+        ImmutableArray<IPEndPoint> candidates, DnsQuery query, Func<IPEndPoint, CancellationToken, Task<byte[]?>> send,
         CancellationToken ct)
     {
         var lastServerStart = Turn * (Math.Clamp(candidates.Length, 1, MaxAttempts) - 1);
         using var timer = new CancellationTokenSource(lastServerStart + Patience, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var pending = new List<Task<byte[]?>>();
-        byte[]? refusal = null;
+        byte[]? lastReply = null;
 
         // Each server is listed twice, because a datagram may be lost.
         var order = candidates.Concat(candidates).Take(MaxAttempts).ToArray();
-        foreach (var (place, server) in order.Index())
+        foreach (var (attempt, server) in order.Index())
         {
-            pending.Add(ask(server, end.Token));
+            pending.Add(send(server, end.Token));
 
             // After the last attempt, all pending queries get the remaining time.
-            var turn = Task.Delay(place + 1 < order.Length ? Turn : Patience, time, end.Token);
-            while (pending.Count > 0 && await Task.WhenAny([.. pending, turn]) is Task<byte[]?> one)
+            var delay = Task.Delay(attempt + 1 < order.Length ? Turn : Patience, time, end.Token);
+            while (pending.Count > 0 && await Task.WhenAny([.. pending, delay]) is Task<byte[]?> finished)
             {
-                pending.Remove(one);
-                refusal = await one ?? refusal;
-                if (refusal is null || Reason(refusal) is not (0 or DnsReply.Unknown))
+                pending.Remove(finished);
+                lastReply = await finished ?? lastReply;
+                if (lastReply is null || !IsConclusive(lastReply))
                     continue;
                 await end.CancelAsync();
                 await Task.WhenAll(pending);
-                return refusal;
+                return lastReply;
             }
         }
         await Task.WhenAll(pending);
-        return refusal ?? DnsReply.Fail(query.Message.Span, query, DnsReply.Failed);
+        return lastReply ?? DnsReply.Fail(query.Message.Span, query, DnsReply.Failed);
     }
 
     /// <returns>null if the server does not respond</returns>
@@ -108,13 +112,13 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         var message = query.Message.ToArray();
         BinaryPrimitives.WriteUInt16BigEndian(message, (ushort)(chance.Next() * (ushort.MaxValue + 1)));
         var key = (DnsQuery.Number(message, 0), query.Name);
-        var isInside = space.Length > 0 && server.AddressFamily == AddressFamily.InterNetwork;
-        if (isInside)
+        var isFromClientNetns = space.Length > 0 && server.AddressFamily == AddressFamily.InterNetwork;
+        if (isFromClientNetns)
             _sent[key] = true;
         try
         {
             var type = isStream ? SocketType.Stream : SocketType.Dgram;
-            using var socket = isInside
+            using var socket = isFromClientNetns
                 ? NamespaceThread.OpenSocket(space, type)
                 : new Socket(server.AddressFamily, type, isStream ? ProtocolType.Tcp : ProtocolType.Udp);
             if (server.Address.Equals(ResolverRedirect.Address))
@@ -129,7 +133,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             byte[]? reply;
             do
                 reply = isStream ? await DnsStream.ReadAsync(socket, ct) : await ReceiveAsync(socket, ct);
-            while (reply is not null && !Fits(reply, message, query));
+            while (reply is not null && !Matches(reply, message, query));
             if (reply is null)
                 return null;
 
@@ -144,7 +148,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         }
         finally
         {
-            if (isInside)
+            if (isFromClientNetns)
                 _sent.TryRemove(key, out _);
         }
     }
@@ -158,13 +162,13 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         return buffer[..length];
     }
 
-    private static bool Fits(byte[] reply, byte[] message, DnsQuery query) =>
+    private static bool Matches(byte[] reply, byte[] message, DnsQuery query) =>
         DnsQuery.Parse(reply) is { } answered && DnsQuery.IsReply(reply)
         && reply.AsSpan(0, 2).SequenceEqual(message.AsSpan(0, 2))
         && answered.End == query.End && answered.Type == query.Type
         && Ascii.EqualsIgnoreCase(answered.Question[..^4], query.Question[..^4]);
 
-    private static int Reason(byte[] reply) => reply[3] & DnsReply.ReasonBits;
+    private static bool IsConclusive(byte[] reply) => (reply[3] & DnsReply.ReasonBits) is 0 or DnsReply.Unknown;
 
     private sealed record Preference(IPEndPoint Server, long Since);
 }

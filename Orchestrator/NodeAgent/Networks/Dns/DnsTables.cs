@@ -1,18 +1,21 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Who may ask for which names on this node, as the cluster is.</summary>
+/// <summary>
+/// Builds a node's DNS table: the names on each network, and each local client's networks and settings. A guest is a
+/// standalone container. Pure.
+/// </summary>
 internal static class DnsTables
 {
-    /// <param name="networks">those that tasks of this node are on</param>
+    /// <param name="networks">the networks of this node's tasks</param>
     /// <param name="joining">networks of tasks that are about to start here</param>
     internal static DnsTable Of(
         NetworkView view, IEnumerable<RoutedNetwork> networks, IEnumerable<TaskNetworks> joining)
     {
-        var carried = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
+        var local = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
         var table = new DnsTable();
         var shared = new SharedNetworkNames(table, view);
         var backends = view.Names.IsEmpty ? null : new NameBackends(view);
-        foreach (var network in carried.Values)
+        foreach (var network in local.Values)
             table.Networks[network.Number] = new NamedNetwork
             {
                 Name = network.Name.ToLowerInvariant(),
@@ -28,7 +31,7 @@ internal static class DnsTables
         var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.ForeignDriver.Length > 0),
             task.IsGuest));
-        var ownServices = new OwnServices(view, carried);
+        var ownServices = new OwnServices(view, local);
         foreach (var task in joining)
         {
             NetworkAddress[] addresses =
@@ -38,38 +41,28 @@ internal static class DnsTables
                     Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
                 }),
             ];
-            AddAsker(addresses, stack: "", space: null, task.IsGuest, prepared[task.Task]);
-            SetCaller(addresses, new("", null, ownServices.Of(task.Service, addresses)));
+            AddClient(addresses, stack: "", ns: null, task.IsGuest, prepared[task.Task]);
+            SetCaller(table, addresses, new("", null, ownServices.Of(task.Service, addresses)));
         }
 
-        // The managers' rows come last: a task that has ended is still among the joining, and its address is reused.
+        // The managers' tasks come last and win: an ended task may still be listed as joining, with a reused address.
         foreach (var task in view.Tasks.Values.Where(task => task.Node == view.Self && task.Node > 0))
         {
             var stack = view.Services.GetValueOrDefault(task.Service.Value ?? "")?.Stack ?? "";
-            AddAsker(
+            AddClient(
                 task.Addresses, stack, task.Namespace, task.IsGuest,
                 prepared.GetValueOrDefault(task.Id) ?? ClientOf(task.Nameservers, task.HasEngineNetwork, task.IsGuest));
             var own = ownServices.Of(task.Service, [.. task.Addresses]);
-            SetCaller(task.Addresses, new(backends is null ? "" : stack, SelfOf(task, carried), own));
+            SetCaller(table, task.Addresses, new(backends is null ? "" : stack, SelfOf(task, local), own));
         }
         return table;
 
-        void SetCaller(IEnumerable<NetworkAddress> addresses, DnsCaller caller)
+        void AddClient(IEnumerable<NetworkAddress> addresses, string stack, string? ns, bool isGuest, DnsClient? client)
         {
-            foreach (var text in addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
-                if (caller is { Stack: "", Self: null, Service: null })
-                    table.Callers.Remove(text);
-                else
-                    table.Callers[text] = caller;
-        }
-
-        void AddAsker(
-            IEnumerable<NetworkAddress> addresses, string stack, string? space, bool isGuest, DnsClient? client)
-        {
-            var on = addresses.Where(address => carried.ContainsKey(address.Network)).ToArray();
-            var numbers = on.Select(address => carried[address.Network])
+            var on = addresses.Where(address => local.ContainsKey(address.Network)).ToArray();
+            var numbers = on.Select(address => local[address.Network])
                 .OrderByDescending(network => stack.Length > 0 && network.Stack == stack)
-                .Select(network => shared.NumberOf(network, isGuest ? network.Namespace : space)).ToArray();
+                .Select(network => shared.NumberOf(network, isGuest ? network.Namespace : ns)).ToArray();
             foreach (var text in on.SelectMany(at => new[] { at.Address, at.Address6 }).Where(text => text.Length > 0))
             {
                 table.Askers[text] = numbers;
@@ -81,10 +74,19 @@ internal static class DnsTables
         }
     }
 
-    /// <summary>With its address on the first of its networks, as in its hosts file.</summary>
-    private static DnsSelf? SelfOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> carried) =>
+    private static void SetCaller(DnsTable table, IEnumerable<NetworkAddress> addresses, DnsCaller caller)
+    {
+        foreach (var text in addresses.SelectMany(at => new[] { at.Address, at.Address6 }).Except([""]))
+            if (caller is { Stack: "", Self: null, Service: null })
+                table.Callers.Remove(text);
+            else
+                table.Callers[text] = caller;
+    }
+
+    /// <summary>The task's own full name, with its address on its first network, as in its hosts file.</summary>
+    private static DnsSelf? SelfOf(RoutedTask task, Dictionary<NetworkId, RoutedNetwork> local) =>
         task is { Subdomain.Length: > 0, Addresses: [var address, ..] }
-        && carried.TryGetValue(address.Network, out var network)
+        && local.TryGetValue(address.Network, out var network)
             ? new DnsSelf(
                 $"{ServiceNameRecords.HostOf(task, address)}.{task.Subdomain.ToLowerInvariant()}."
                     + Namespaces.FromStored(task.Namespace),
@@ -102,22 +104,45 @@ internal static class DnsTables
     {
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
 
-        // What shares a network only because it publishes ports has no names there.
+        // Tasks that share a network only because they publish ports have no names there.
         if (network.Ingress)
             return names;
         var tasks = candidates
             .Select(task => (Task: task, Address: task.Addresses.FirstOrDefault(at => at.Network == network.Id)))
             .Where(pair => pair.Address is not null)
+            .Select(pair => new TaskOnNetwork(pair.Task, pair.Address!))
             .ToArray();
+        AddTaskNames(names, network, tasks);
+        var idle = AddServiceNames(names, network, services, tasks);
+        // After the services: a host name must not hide a service's name, which would bypass its load balancer.
+        AddHostNames(names, network, tasks);
+        AddGuestNames(names, network, tasks);
+
+        // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
+        foreach (var unserved in idle)
+            if (names[unserved.Key] is { V4: [], V6: [] } empty)
+                names[unserved.Key] =
+                    Named(unserved, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
+        return names;
+    }
+
+    private static void AddTaskNames(
+        Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
+    {
         foreach (var (task, address) in tasks.Where(pair => !pair.Task.IsGuest).OrderBy(pair => Rank(pair.Task)))
         {
-            var named = Named([address!], network, isTask: true) with { Hostname = HostnameOf(task) };
+            var named = Named([address], network, isTask: true) with { Hostname = HostnameOf(task) };
             names.TryAdd(task.Name.ToLowerInvariant(), named);
-
-            // What a template calls it, {{.Task.Name}}, and the engine its container.
-            names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Named([address!], network));
+            // The value of {{.Task.Name}} in templates, which is also the container's name in the engine.
+            names.TryAdd($"{task.Name}.{task.Id}".ToLowerInvariant(), Named([address], network));
         }
+    }
 
+    /// <returns>by name, the virtual IPs that were left out because their services have no ready task</returns>
+    private static ILookup<string, NetworkAddress> AddServiceNames(
+        Dictionary<string, NamedAddresses> names, RoutedNetwork network, IEnumerable<RoutedService> services,
+        TaskOnNetwork[] tasks)
+    {
         var idle = new List<(string Name, NetworkAddress Address)>();
         var byService = tasks.ToLookup(pair => pair.Task.Service);
         foreach (var service in services)
@@ -126,7 +151,7 @@ internal static class DnsTables
                 var own = byService[service.Id]
                     .Where(pair => pair.Task.Serves || pair.Task.Id == service.Starting
                         || (service.PublishesNotReady && pair.Task.IsWanted))
-                    .Select(pair => pair.Address!).ToArray();
+                    .Select(pair => pair.Address).ToArray();
                 var isVirtual = endpoint.Address.Length > 0;
                 var isIdle = isVirtual && !byService[service.Id].Any(pair => pair.Task.Serves);
                 var virtualIp = new NetworkAddress
@@ -139,16 +164,22 @@ internal static class DnsTables
                 foreach (var name in endpoint.Aliases.Prepend(service.Name)
                     .Select(name => name.ToLowerInvariant()).Distinct())
                 {
-                    Add(name, addresses with { IsService = true, Owner = service.Id.Value });
+                    Merge(names, name, addresses with { IsService = true, Owner = service.Id.Value });
                     if (isIdle)
                         idle.Add((name, virtualIp));
-                    Add($"tasks.{name}", Named(own, network));
+                    Merge(names, $"tasks.{name}", Named(own, network));
                     if (endpoint.PrimaryAddress is { } primary)
-                        Add($"primary.{name}", Named([primary], network, isVirtual: true) with { IsService = true });
+                        Merge(
+                            names, $"primary.{name}",
+                            Named([primary], network, isVirtual: true) with { IsService = true });
                 }
             }
+        return idle.ToLookup(entry => entry.Name, entry => entry.Address);
+    }
 
-        // A service's name hides a host name, which would bypass its load balancer.
+    private static void AddHostNames(
+        Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
+    {
         var hosts = tasks.Where(pair => !pair.Task.IsGuest)
             .SelectMany(pair => pair.Task.Aliases, (pair, alias) => (Alias: alias, Owner: pair))
             .GroupBy(host => host.Alias.ToLowerInvariant(), host => host.Owner);
@@ -156,40 +187,38 @@ internal static class DnsTables
         {
             var best = host.Min(pair => Rank(pair.Task));
             names.TryAdd(
-                host.Key, Named(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address!), network));
+                host.Key, Named(host.Where(pair => Rank(pair.Task) == best).Select(pair => pair.Address), network));
         }
-
-        foreach (var (guest, address) in tasks.Where(pair => pair.Task is { IsGuest: true, Name.Length: > 0 }))
-        {
-            Add(guest.Name.ToLowerInvariant(), Named([address!], network, isTask: true));
-            foreach (var alias in guest.Aliases)
-                Add(alias.ToLowerInvariant(), Named([address!], network));
-        }
-
-        // A virtual IP without ready tasks refuses connections, so it is returned only if the name has nothing else.
-        foreach (var unserved in idle.ToLookup(entry => entry.Name, entry => entry.Address))
-            if (names[unserved.Key] is { V4: [], V6: [] } empty)
-                names[unserved.Key] =
-                    Named(unserved, network, empty.IsVirtual) with { IsService = true, Owner = empty.Owner };
-        return names;
-
-        // Services and attached containers may share an alias. Its addresses then change with their tasks.
-        void Add(string name, NamedAddresses addresses) => names[name] =
-            names.TryGetValue(name, out var others)
-                ? new NamedAddresses(
-                    [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
-                    IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
-                : addresses;
     }
 
-    /// <summary>The aliases are the short container id, and then the host name, which for a pod defaults to its id.
-    /// </summary>
+    private static void AddGuestNames(
+        Dictionary<string, NamedAddresses> names, RoutedNetwork network, TaskOnNetwork[] tasks)
+    {
+        foreach (var (guest, address) in tasks.Where(pair => pair.Task is { IsGuest: true, Name.Length: > 0 }))
+        {
+            Merge(names, guest.Name.ToLowerInvariant(), Named([address], network, isTask: true));
+            foreach (var alias in guest.Aliases)
+                Merge(names, alias.ToLowerInvariant(), Named([address], network));
+        }
+    }
+
+    /// <summary>Services and guests may share an alias. Its addresses then change with their tasks.</summary>
+    private static void Merge(Dictionary<string, NamedAddresses> names, string name, NamedAddresses addresses)
+    {
+        names[name] = names.TryGetValue(name, out var others)
+            ? new NamedAddresses(
+                [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
+                IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
+            : addresses;
+    }
+
+    /// <summary>The aliases are the short container id, then the host name. Null if that has its default.</summary>
     private static string? HostnameOf(RoutedTask task) => task.Aliases is [.., var name] && name != task.Id.Value
         && (task.Aliases.Length > 1 || name.Length != 12 || !name.All(char.IsAsciiHexDigitLower))
             ? name.ToLowerInvariant()
             : null;
 
-    /// <summary>Of tasks with one name, such as a task and its replacement, the lowest rank is meant.</summary>
+    /// <summary>Among tasks with the same name, such as a task and its replacement, the lowest rank wins.</summary>
     internal static int Rank(RoutedTask task) => task.Serves ? 0 : task.IsWanted ? 1 : 2;
 
     internal static NamedAddresses Named(
@@ -198,4 +227,6 @@ internal static class DnsTables
             [.. addresses.Select(address => address.Address).Where(text => text.Length > 0)],
             [.. addresses.Select(address => address.Address6).Where(text => text.Length > 0 && !network.HidesIpv6)],
             isVirtual, isTask);
+
+    private readonly record struct TaskOnNetwork(RoutedTask Task, NetworkAddress Address);
 }

@@ -3,7 +3,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Finds what a name or an address stands for, as one client sees it. Pure.</summary>
+/// <summary>
+/// Resolves cluster names and addresses as one client sees them. A "service name" is an object like a Kubernetes
+/// Service, with its own DNS name, hosts and ports; other names belong to services and tasks, as in Docker. Pure.
+/// </summary>
 internal static class NameLookup
 {
     private const string ShortSuffix = ".svc";
@@ -11,54 +14,75 @@ internal static class NameLookup
 
     private static readonly string[] Suffixes = [FullSuffix, ShortSuffix, $".{SharedNetworkNames.Domain}"];
 
-    /// <summary><c>NAME.NAMESPACE</c> comes last: any other meaning of these labels is older. It is limited to the
-    /// client's own namespace, or a namespace named like a top-level domain could capture others' external names.
-    /// </summary>
+    /// <summary>Tries each form of name in order of precedence, and the client's networks in search order.</summary>
     internal static FoundName? Find(DnsOrigin origin, string name) =>
-        (Array.Find(Suffixes, suffix => name.EndsWith(suffix, StringComparison.Ordinal)) is { } zone
-            ? InNamespace(origin, name[..^zone.Length])
-            : null)
-        ?? origin.Networks.Select(network => Plain(origin, network, name)).FirstOrDefault(found => found is not null)
-        ?? origin.Networks.Select(network => OnNetwork(origin, network, name)).FirstOrDefault(one => one is not null)
-        ?? (origin.Networks.Any(network => name.EndsWith($".{network.Namespace}", StringComparison.Ordinal))
-            ? InNamespace(origin, name)
-            : null)
+        WithZoneSuffix(origin, name)
+        ?? FirstFound(origin, network => Unqualified(origin, network, name))
+        ?? FirstFound(origin, network => WithNetwork(origin, network, name))
+        ?? WithOwnNamespace(origin, name)
         ?? OfDnsServer(name);
 
-    /// <summary>No upstream server can know the name, even with a search domain that the client has added.</summary>
+    /// <summary>Whether the name is in the cluster's zone, even with a search domain appended by the client.</summary>
     internal static bool IsInZone(DnsOrigin origin, string name) =>
         name.EndsWith(FullSuffix, StringComparison.Ordinal)
         || name.Contains($"{FullSuffix}.", StringComparison.Ordinal)
         || (name.EndsWith(ShortSuffix, StringComparison.Ordinal) && origin.Networks.Any(
             network => name.EndsWith($".{network.Namespace}{ShortSuffix}", StringComparison.Ordinal)));
 
-    /// <summary>The name that leads to the address again; null if there is none.</summary>
+    /// <summary>Reverse lookup: a name that resolves to the address; null if there is none.</summary>
     internal static string? NameOf(DnsOrigin origin, IPAddress address)
     {
         var text = address.ToString();
-        if (origin.Caller?.Self is { } self && Has(self.Addresses))
+        if (origin.Caller?.Self is { } self && Has(self.Addresses, text))
             return self.Name + FullSuffix;
+        return ServiceNameOf(origin, text) ?? TaskNameOf(origin, text);
+    }
+
+    /// <summary>A virtual IP or a host with a subdomain takes precedence over a host of a headless name.</summary>
+    private static string? ServiceNameOf(DnsOrigin origin, string address)
+    {
         string? headless = null;
         foreach (var network in origin.Networks)
             foreach (var key in network.ServiceNames?.Keys.AsEnumerable() ?? [])
             {
                 var name = Choose(origin, network, key)!;
-                if (name.Addresses.IsVirtual && Has(name.Addresses))
+                if (name.Addresses.IsVirtual && Has(name.Addresses, address))
                     return key + FullSuffix;
-                foreach (var (label, host) in name.Hosts.Where(host => Has(host.Value.Addresses)))
+                foreach (var (label, host) in name.Hosts.Where(host => Has(host.Value.Addresses, address)))
                     if (host.HasSubdomain)
                         return $"{label}.{key}{FullSuffix}";
                     else if (!name.Addresses.IsVirtual)
                         headless ??= $"{label}.{key}{FullSuffix}";
             }
-        return headless ?? (
-            from network in origin.Networks
-            from named in network.Names
-            where named.Value.IsTask && Has(named.Value)
-            let host = named.Value.Hostname
-            select host?.Contains('.') == true ? host : $"{host ?? named.Key}.{network.Name}").FirstOrDefault();
+        return headless;
+    }
 
-        bool Has(NamedAddresses addresses) => addresses.V4.Contains(text) || addresses.V6.Contains(text);
+    private static string? TaskNameOf(DnsOrigin origin, string address) => (
+        from network in origin.Networks
+        from named in network.Names
+        where named.Value.IsTask && Has(named.Value, address)
+        let host = named.Value.Hostname
+        select host?.Contains('.') == true ? host : $"{host ?? named.Key}.{network.Name}").FirstOrDefault();
+
+    private static bool Has(NamedAddresses addresses, string address) =>
+        addresses.V4.Contains(address) || addresses.V6.Contains(address);
+
+    private static FoundName? FirstFound(DnsOrigin origin, Func<NamedNetwork, FoundName?> find) =>
+        origin.Networks.Select(find).FirstOrDefault(found => found is not null);
+
+    private static FoundName? WithZoneSuffix(DnsOrigin origin, string name) =>
+        Array.Find(Suffixes, suffix => name.EndsWith(suffix, StringComparison.Ordinal)) is { } zone
+            ? InNamespace(origin, name[..^zone.Length])
+            : null;
+
+    /// <summary>
+    /// <c>NAME.NAMESPACE</c> is tried late, so that older meanings of these labels stay. It is limited to the client's
+    /// own namespace, or a namespace named like a top-level domain could capture others' external names.
+    /// </summary>
+    private static FoundName? WithOwnNamespace(DnsOrigin origin, string name)
+    {
+        var isOwn = origin.Networks.Any(network => name.EndsWith($".{network.Namespace}", StringComparison.Ordinal));
+        return isOwn ? InNamespace(origin, name) : null;
     }
 
     private static FoundName? OfDnsServer(string name) =>
@@ -67,21 +91,22 @@ internal static class NameLookup
             : null;
 
     /// <summary>A service name hides a service, but its hosts do not hide names such as <c>tasks.web</c>.</summary>
-    private static FoundName? Plain(DnsOrigin origin, NamedNetwork network, string name)
+    private static FoundName? Unqualified(DnsOrigin origin, NamedNetwork network, string name)
     {
         var named = network.Names.GetValueOrDefault(name);
         if (origin.Caller?.Service is { } own && named?.Owner == own.Id)
             named = own.Addresses.GetValueOrDefault(network.Name, named);
         var ordinary = named is null ? null : new FoundName(named);
-        if (network.Namespace is not { } space || (ordinary is not null && name.Contains('.')))
+        if (network.Namespace is not { } ns || (ordinary is not null && name.Contains('.')))
             return ordinary;
-        return Self(origin, $"{name}.{space}") ?? OfServiceName(origin, network, name, space) ?? ordinary;
+        return Self(origin, $"{name}.{ns}") ?? OfServiceName(origin, network, name, ns) ?? ordinary;
     }
 
-    private static FoundName? OnNetwork(DnsOrigin origin, NamedNetwork network, string name) =>
+    /// <param name="name"><c>NAME.NETWORK</c></param>
+    private static FoundName? WithNetwork(DnsOrigin origin, NamedNetwork network, string name) =>
         name.Length > network.Name.Length + 1 && name[^(network.Name.Length + 1)] == '.'
         && name.EndsWith(network.Name, StringComparison.OrdinalIgnoreCase)
-            ? Plain(origin, network, name[..^(network.Name.Length + 1)])
+            ? Unqualified(origin, network, name[..^(network.Name.Length + 1)])
             : null;
 
     /// <param name="qualified"><c>NAME.NAMESPACE</c></param>
@@ -90,14 +115,14 @@ internal static class NameLookup
         var dot = qualified.LastIndexOf('.');
         if (dot < 0)
             return null;
-        var (name, space) = (qualified[..dot], qualified[(dot + 1)..]);
+        var (name, ns) = (qualified[..dot], qualified[(dot + 1)..]);
         if (Self(origin, qualified) is { } self)
             return self;
         foreach (var network in origin.Networks)
         {
-            if (OfServiceName(origin, network, name, space) is { } found)
+            if (OfServiceName(origin, network, name, ns) is { } found)
                 return found;
-            var key = network.Namespace == space ? name : $"{qualified}.{SharedNetworkNames.Domain}";
+            var key = network.Namespace == ns ? name : $"{qualified}.{SharedNetworkNames.Domain}";
             if (network.Names.GetValueOrDefault(key) is { IsService: true } service)
                 return new FoundName(service);
         }
@@ -108,12 +133,12 @@ internal static class NameLookup
         origin.Caller?.Self is { } self && self.Name == qualified ? new FoundName(self.Addresses) : null;
 
     /// <param name="name"><c>NAME</c>, <c>HOST.NAME</c> or <c>_PORT._PROTOCOL.NAME</c></param>
-    private static FoundName? OfServiceName(DnsOrigin origin, NamedNetwork network, string name, string space)
+    private static FoundName? OfServiceName(DnsOrigin origin, NamedNetwork network, string name, string ns)
     {
         if (network.ServiceNames is null)
             return null;
         var dot = name.LastIndexOf('.');
-        var key = $"{name[(dot + 1)..]}.{space}";
+        var key = $"{name[(dot + 1)..]}.{ns}";
         if (Choose(origin, network, key) is not { } chosen)
             return null;
         if (dot < 0)
@@ -128,7 +153,7 @@ internal static class NameLookup
         return chosen.Hosts.TryGetValue(prefix, out var host) ? new FoundName(host.Addresses) : null;
     }
 
-    /// <summary>The client's own stack comes first. Another namespace may have a stack of the same name.</summary>
+    /// <summary>Prefers the client's own stack, but only in its own namespace: stack names may repeat.</summary>
     private static DnsServiceName? Choose(DnsOrigin origin, NamedNetwork network, string key)
     {
         if (network.ServiceNames?.GetValueOrDefault(key) is not { } candidates)
@@ -141,11 +166,18 @@ internal static class NameLookup
 
     /// <summary>Without ports the records have port 0: clients such as peer-finder only need the hosts.</summary>
     private static IEnumerable<DnsEndPoint> Endpoints(DnsServiceName name, string key, int[] ports) =>
-        from target in name.ExternalName.Length > 0 ? [name.ExternalName]
-            : name.Addresses.IsVirtual ? [key + FullSuffix]
-            : name.Hosts.Where(host => host.Value.IsListed).Select(host => $"{host.Key}.{key}{FullSuffix}")
+        from target in TargetsOf(name, key)
         from port in ports.DefaultIfEmpty()
         select new DnsEndPoint(target, port);
+
+    private static IEnumerable<string> TargetsOf(DnsServiceName name, string key)
+    {
+        if (name.ExternalName.Length > 0)
+            return [name.ExternalName];
+        if (name.Addresses.IsVirtual)
+            return [key + FullSuffix];
+        return name.Hosts.Where(host => host.Value.IsListed).Select(host => $"{host.Key}.{key}{FullSuffix}");
+    }
 }
 
 /// <summary>The records of one name.</summary>

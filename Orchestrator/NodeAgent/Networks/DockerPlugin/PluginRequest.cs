@@ -26,11 +26,10 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
         if (lines[0].Split(' ') is not [_, ['/', ..] path, ['H', 'T', 'T', 'P', ..]])
             throw new FormatException("the first line is not a valid HTTP request line");
         var rest = received[(end + 4)..];
-        var body = Header("Transfer-Encoding") is { } encoding
-            ? encoding.Equals("chunked", StringComparison.OrdinalIgnoreCase)
-                ? Chunks(rest)
-                : throw new FormatException($"the transfer encoding {encoding} is unknown")
-            : Counted(rest, Header("Content-Length") ?? "0");
+        var encoding = Header("Transfer-Encoding");
+        if (encoding is not null && !encoding.Equals("chunked", StringComparison.OrdinalIgnoreCase))
+            throw new FormatException($"the transfer encoding {encoding} is unknown");
+        var body = encoding is null ? ReadFixedBody(rest, Header("Content-Length") ?? "0") : ReadChunkedBody(rest);
         return body is null ? null : new PluginRequest(path, body);
 
         string? Header(string name) => lines.Skip(1)
@@ -40,23 +39,23 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
             .FirstOrDefault();
     }
 
-    private static byte[]? Counted(ReadOnlySpan<byte> rest, string length)
+    private static byte[]? ReadFixedBody(ReadOnlySpan<byte> rest, string length)
     {
         if (!int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count > MostBytes)
             throw new FormatException($"the content length {length} is not valid");
         return rest.Length < count ? null : rest[..count].ToArray();
     }
 
-    private static byte[]? Chunks(ReadOnlySpan<byte> rest)
+    private static byte[]? ReadChunkedBody(ReadOnlySpan<byte> rest)
     {
         var body = new List<byte>();
-        while (Line(ref rest) is { } size)
+        while (TakeLine(ref rest) is { } size)
         {
             if (!Utf8Parser.TryParse(size, out int count, out var used, 'x') || count < 0 || count > MostBytes
                 || (used < size.Length && size[used] is not ((byte)';' or (byte)' ')))
                 throw new FormatException("the length of a chunk is not valid");
             if (count == 0)
-                return Trailer(rest) ? [.. body] : null;
+                return HasTrailer(rest) ? [.. body] : null;
             if (rest.Length < count + LineEnd.Length)
                 return null;
             if (!rest[count..].StartsWith(LineEnd))
@@ -68,15 +67,15 @@ internal sealed record PluginRequest(string Path, ReadOnlyMemory<byte> Body)
     }
 
     /// <returns>whether the trailer is complete</returns>
-    private static bool Trailer(ReadOnlySpan<byte> rest)
+    private static bool HasTrailer(ReadOnlySpan<byte> rest)
     {
-        while (Line(ref rest) is { } line)
+        while (TakeLine(ref rest) is { } line)
             if (line.Length == 0)
                 return true;
         return false;
     }
 
-    private static byte[]? Line(ref ReadOnlySpan<byte> rest)
+    private static byte[]? TakeLine(ref ReadOnlySpan<byte> rest)
     {
         var end = rest.IndexOf(LineEnd);
         if (end < 0)

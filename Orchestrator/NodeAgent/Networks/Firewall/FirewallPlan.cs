@@ -11,7 +11,7 @@ internal static partial class FirewallPlan
     private const string Output = "OUTPUT";
     private const string Forward = "FORWARD";
 
-    /// <summary>Belongs to the host's owner. Earlier releases put their rules there.</summary>
+    /// <summary>This chain belongs to the host's administrator. Earlier releases put their rules there.</summary>
     private const string DockerUser = "DOCKER-USER";
 
     private const string AcceptOutbound = "-i sn0 -j ACCEPT";
@@ -20,7 +20,8 @@ internal static partial class FirewallPlan
     private const string DropInbound = "! -i sn0 -o sn0 -m conntrack --ctstate NEW -j DROP";
 
     /// <summary>Spelled as iptables lists them. The order of those that are used together does not matter.</summary>
-    private static readonly ImmutableArray<string> Ours = [AcceptOutbound, AcceptInbound, AcceptReplies, DropInbound];
+    private static readonly ImmutableArray<string> OwnRules =
+        [AcceptOutbound, AcceptInbound, AcceptReplies, DropInbound];
 
     private static readonly ImmutableArray<string> Accepts = [AcceptOutbound, AcceptInbound];
 
@@ -36,7 +37,7 @@ internal static partial class FirewallPlan
 
         // -D deletes the first match, which is the misplaced one.
         foreach (var (index, rule) in forward.Index())
-            if (Ours.Contains(rule) && (index < position || !wanted.Contains(rule)))
+            if (OwnRules.Contains(rule) && (index < position || !wanted.Contains(rule)))
                 yield return $"-D {Forward} {rule}";
         foreach (var accept in RulesOf(listing, DockerUser).Where(Accepts.Contains))
             yield return $"-D {DockerUser} {accept}";
@@ -52,13 +53,19 @@ internal static partial class FirewallPlan
     internal static IEnumerable<string> Close(string[] listing, string tunnel) =>
         from chain in new[] { Input, Output, Forward, DockerUser }
         from rule in RulesOf(listing, chain)
-        where chain is Input or Output ? rule.StartsWith(TunnelMatch(chain, tunnel), StringComparison.Ordinal)
-            : (chain == Forward ? Ours : Accepts).Contains(rule)
+        where IsManaged(chain, rule, tunnel)
         select $"-D {chain} {rule}";
+
+    private static bool IsManaged(string chain, string rule, string tunnel) => chain switch
+    {
+        Input or Output => rule.StartsWith(TunnelMatch(chain, tunnel), StringComparison.Ordinal),
+        Forward => OwnRules.Contains(rule),
+        _ => Accepts.Contains(rule),
+    };
 
     /// <summary>
     /// An engine that does not manage ip6tables serves IPv6 ports through a proxy, behind <c>INPUT</c>. If that chain
-    /// denies by default, a published port stays closed too, until a rule of the owner in <c>FORWARD</c> accepts it.
+    /// denies by default, a published port stays closed too, until an administrator's <c>FORWARD</c> rule accepts it.
     /// </summary>
     private static ImmutableArray<string> ForwardRules(string[] listing, bool isIpv6)
     {
@@ -81,7 +88,7 @@ internal static partial class FirewallPlan
     private static int PositionIn(string[] forward) => 1 + (forward.Contains($"-j {DockerUser}")
         ? Array.FindLastIndex(forward, rule => rule.StartsWith("-j DOCKER-", StringComparison.Ordinal))
         : forward.TakeWhile(rule => !DefaultVerdict().IsMatch(rule)).ToList()
-            .FindLastIndex(rule => !Ours.Contains(rule)));
+            .FindLastIndex(rule => !OwnRules.Contains(rule)));
 
     private static string TunnelMatch(string chain, string tunnel) =>
         $"{(chain == Input ? "-i" : "-o")} {tunnel} -p udp -m udp --dport ";

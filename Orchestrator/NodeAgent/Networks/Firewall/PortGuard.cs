@@ -10,12 +10,12 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// Reserves the host ports that are forwarded to tasks. A program that already has a port keeps it, and a later one
 /// gets EADDRINUSE. A program that listens on specific addresses keeps only those.
 /// </summary>
-/// <param name="space">path of the host's network namespace; empty: our own</param>
-internal sealed class PortGuard(string space) : IDisposable
+/// <param name="netns">the path of the host's network namespace; empty for the current one</param>
+internal sealed class PortGuard(string netns) : IDisposable
 {
     private const int Sctp = 132;
 
-    /// <summary>Never held: the host's resolver must be able to start, or restart, after the daemon.</summary>
+    /// <summary>Never reserved: the host's resolver must be able to start, or restart, after the daemon.</summary>
     private const uint Dns = 53;
 
     /// <summary>The addresses of systemd-resolved.</summary>
@@ -23,12 +23,12 @@ internal sealed class PortGuard(string space) : IDisposable
         [IPAddress.Parse("127.0.0.53"), IPAddress.Parse("127.0.0.54")];
 
     /// <summary>Bound, but never listening. Null if the host's outgoing connections currently use the port.</summary>
-    private readonly Dictionary<LocalPortKey, Socket?> _held = [];
+    private readonly Dictionary<LocalPortKey, Socket?> _reserved = [];
 
     /// <summary>Caches the programs that hold ports, because finding them scans all processes.</summary>
     private Dictionary<LocalPortKey, ImmutableArray<PortHolder>> _taken = [];
 
-    /// <summary>Where the host's resolver keeps the port, whether or not it runs at the moment.</summary>
+    /// <summary>The addresses that are left to the host's resolver, whether or not it is running.</summary>
     internal static IEnumerable<LocalPortKey> ReservedOf(LocalPortKey port) =>
         port is { Number: Dns, Address: null } ? Resolvers.Select(address => port with { Address = address }) : [];
 
@@ -39,16 +39,16 @@ internal sealed class PortGuard(string space) : IDisposable
     {
         if (look)
             _taken = [];
-        foreach (var port in _held.Keys.Except(wanted.Where(port => !look || port.Number != Dns)).ToArray())
-            if (_held.Remove(port, out var socket))
+        foreach (var port in _reserved.Keys.Except(wanted.Where(port => !look || port.Number != Dns)).ToArray())
+            if (_reserved.Remove(port, out var socket))
                 socket?.Dispose();
-        var missing = wanted.Where(port => !_held.ContainsKey(port)).Distinct().ToArray();
+        var missing = wanted.Where(port => !_reserved.ContainsKey(port)).Distinct().ToArray();
         var taken = new Dictionary<LocalPortKey, ImmutableArray<PortHolder>>();
         if (missing.Length > 0)
-            NamespaceThread.Run(space, () =>
+            NamespaceThread.Run(netns, () =>
             {
                 foreach (var port in missing)
-                    if (Hold(port) is { IsEmpty: false } holders)
+                    if (TryReserve(port) is { IsEmpty: false } holders)
                         taken[port] = holders;
             });
         _taken = taken;
@@ -59,7 +59,7 @@ internal sealed class PortGuard(string space) : IDisposable
     public void Dispose() => Keep([], look: false);
 
     /// <returns>the programs that hold the port; empty if it is available to tasks</returns>
-    private ImmutableArray<PortHolder> Hold(LocalPortKey port)
+    private ImmutableArray<PortHolder> TryReserve(LocalPortKey port)
     {
         Socket socket;
         try
@@ -69,7 +69,7 @@ internal sealed class PortGuard(string space) : IDisposable
         catch (SocketException)
         {
             // If the kernel lacks the protocol, no program can hold the port.
-            _held[port] = null;
+            _reserved[port] = null;
             return [];
         }
 
@@ -81,17 +81,18 @@ internal sealed class PortGuard(string space) : IDisposable
         var error = LibC.bind(socket.SafeHandle, end.Buffer.Span, end.Size) == 0 ? 0 : Errno.Last;
         if (error == 0 && port.Number != Dns)
         {
-            _held[port] = socket;
+            _reserved[port] = socket;
             return [];
         }
         socket.Dispose();
-        var holders = error != Errno.EADDRINUSE ? []
-            : _taken.TryGetValue(port, out var known) ? known
-            : SocketTable.Read().HoldersOf(port);
+        var holders = error == Errno.EADDRINUSE ? CachedHoldersOf(port) : [];
         if (holders.IsEmpty)
-            _held[port] = null;
+            _reserved[port] = null;
         return holders;
     }
+
+    private ImmutableArray<PortHolder> CachedHoldersOf(LocalPortKey port) =>
+        _taken.TryGetValue(port, out var known) ? known : SocketTable.Read().HoldersOf(port);
 
     private static Socket Open(PortProtocol protocol) => protocol switch
     {
@@ -125,12 +126,15 @@ internal sealed class SocketTable
             (PortProtocol.Tcp, "tcp"), (PortProtocol.Tcp, "tcp6"),
             (PortProtocol.Udp, "udp"), (PortProtocol.Udp, "udp6"),
         })
-            if ($"/proc/thread-self/net/{file}" is var path && File.Exists(path))
+        {
+            var path = $"/proc/thread-self/net/{file}";
+            if (File.Exists(path))
                 table.Add(protocol, File.ReadLines(path));
+        }
         return table;
     }
 
-    /// <returns>empty when only connections of clients use the number</returns>
+    /// <returns>empty if only outgoing connections use the port</returns>
     internal ImmutableArray<PortHolder> HoldersOf(LocalPortKey port)
     {
         var users = _entries.Where(entry => entry.Protocol == port.Protocol && entry.Port == port.Number).ToArray();

@@ -20,9 +20,8 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
 
     /// <summary>Whether a view must be saved at once, so that no older policy returns after a reboot.</summary>
     internal static bool HavePoliciesChanged(NetworkView? before, NetworkView after) =>
-        after.Services.Any(service =>
-            (before?.Services.GetValueOrDefault(service.Key)?.Policy, service.Value.Policy) is var (old, next)
-            && !ReferenceEquals(old, next) && (old is null || next is null || !Canonical.Same(old, next)));
+        after.Services.Any(
+            service => Differ(before?.Services.GetValueOrDefault(service.Key)?.Policy, service.Value.Policy));
 
     /// <summary>Call it before routes change, so that every caller that has a route is already listed.</summary>
     /// <param name="isUnknown">the router's contents are unknown</param>
@@ -52,7 +51,7 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
             throw new NetworkException($"cannot limit the task's bandwidth: {error}");
     }
 
-    /// <summary>Call it after <see cref="FilterAsync"/>. A failure holds back only the tasks with a limit.</summary>
+    /// <summary>Call it after <see cref="FilterAsync"/>. A failure blocks only the tasks with a limit.</summary>
     internal async Task ShapeAsync(NetworkView view, int mtu, CancellationToken ct)
     {
         try
@@ -69,6 +68,9 @@ internal sealed partial class PolicyEnforcer(NetworkPrograms programs, string ro
             _bandwidthError = e.Message;
         }
     }
+
+    private static bool Differ(NetworkPolicy? old, NetworkPolicy? next) =>
+        !ReferenceEquals(old, next) && (old is null || next is null || !Canonical.Same(old, next));
 
     [LoggerMessage(LogLevel.Warning, "Cannot apply bandwidth limits: {Reason}")]
     private static partial void LogNotLimited(ILogger logger, string reason);

@@ -72,8 +72,11 @@ internal sealed class AttachedSets
         if (element.ValueKind == JsonValueKind.Array)
             _chains[element[0].GetString()!] =
                 element[1].GetProperty("jump").GetProperty("target").GetString()!;
-        else if (element.GetProperty("concat") is var pair)
+        else
+        {
+            var pair = element.GetProperty("concat");
             _own.Add(new OwnAddress(pair[0].GetString()!, IPAddress.Parse(pair[1].GetString()!)));
+        }
     }
 
     private readonly record struct OwnAddress(string Interface, IPAddress Address);

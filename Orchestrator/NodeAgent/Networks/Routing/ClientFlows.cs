@@ -7,9 +7,9 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// Ends the connections to tasks that are stopping or removed. A conntrack entry would keep sending its client to the
 /// same task, and a client that only waits for a response would never notice that the task's host has failed.
 /// </summary>
-/// <param name="space">path of the router's namespace</param>
+/// <param name="netns">the path of the router's network namespace</param>
 /// <param name="resetDelay">see <see cref="NodeNetworkSettings.ResetDelay"/></param>
-internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSpan resetDelay, TimeProvider time)
+internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSpan resetDelay, TimeProvider time)
 {
     /// <summary>
     /// A SYN that is unanswered for this long was lost. Deleting its entry earlier could break a handshake.
@@ -18,7 +18,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
 
     private const string Unanswered = "SYN_SENT";
 
-    private readonly Conntrack _table = new(programs, space);
+    private readonly Conntrack _table = new(programs, netns);
     private readonly long _createdAt = time.GetTimestamp();
 
     private readonly Dictionary<string, ResetSchedule> _resets =
@@ -35,9 +35,9 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
     /// <param name="leaving">tasks that still run</param>
     /// <param name="isGone">whether the connection's task is removed; its entry is then deleted, after a reset</param>
     /// <param name="redirected">
-    /// addresses of tasks that are gone, whose node may have given their clients to another task
+    /// addresses of removed tasks, whose node may have redirected their clients to another task
     /// </param>
-    /// <returns>those of <paramref name="redirected"/> that have open connections; these stay</returns>
+    /// <returns>those of <paramref name="redirected"/> that have open connections, which are kept</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(
         string family, IReadOnlySet<IPAddress> leaving, Func<Flow, bool> isGone,
@@ -49,10 +49,8 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
             await _table.ListAsync(family, ct),
             flow => flow.Mark != RouterRules.OutboundMark || !flow.Server.Equals(flow.Destination));
 
-        // An unanswered connection counts too: its handshake may complete at any moment.
-        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination)
-                && flow.State is Unanswered or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK")
-            .Select(flow => flow.Server).ToHashSet();
+        var inUse = flows.Where(flow => redirected.Contains(flow.Server) && OverlayAddresses.IsEntry(flow.Destination))
+            .Where(IsOpen).Select(flow => flow.Server).ToHashSet();
         var gone = flows.Where(flow => flow.Mark == RouterRules.ResetMark
             || (!inUse.Contains(flow.Server) && isGone(flow))).ToHashSet();
 
@@ -64,7 +62,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
         var moved = flows.Where(flow => leaving.Contains(flow.Server) || inUse.Contains(flow.Server)).ToArray();
         await _table.DeleteAsync(
             family, [.. gone.Where(flow => !resets.Contains(flow)), .. moved.Where(flow => flow.IsUdp)], ct);
-        ChallengeSegments.Send(space, due);
+        ChallengeSegments.Send(netns, due);
         if (Array.FindAll(moved, flow => flow.State == Unanswered) is { Length: > 0 } unanswered)
         {
             await Task.Delay(HandshakeTime, time, ct);
@@ -101,4 +99,8 @@ internal sealed class ClientFlows(NetworkPrograms programs, string space, TimeSp
             || (ports.Contains(flow.Port) && OverlayAddresses.IsEntry(flow.Destination))));
         await _table.DeleteAsync(family, [.. changed], ct);
     }
+
+    /// <summary>An unanswered connection counts too: its handshake may complete at any moment.</summary>
+    private static bool IsOpen(Flow flow) =>
+        flow.State is Unanswered or "SYN_RECV" or "ESTABLISHED" or "FIN_WAIT" or "CLOSE_WAIT" or "LAST_ACK";
 }

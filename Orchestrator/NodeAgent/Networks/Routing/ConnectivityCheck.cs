@@ -4,67 +4,71 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Finds out how far packets of tasks get on the ways to other nodes.</summary>
-/// <param name="router">path of the router's namespace</param>
+/// <summary>
+/// Diagnoses the overlay path to each other node: pings it, finds the largest packet that passes, and for a node that
+/// does not respond, checks whether its packets at least arrive at this host.
+/// </summary>
+/// <param name="router">the path of the router's network namespace</param>
 internal sealed class ConnectivityCheck(
     NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time)
 {
     private const string Table = "inet swarmnet_doctor";
 
-    /// <summary>Every way carries packets of this length.</summary>
-    private const int LeastMtu = 576;
+    /// <summary>Every path carries packets of this length.</summary>
+    private const int MinMtu = 576;
 
     private const int Tries = 2;
 
-    /// <summary>Lengths that are tried at once; the second time between two of the first.</summary>
-    private const int Lengths = 16;
+    /// <summary>The number of steps into which each round of the MTU search divides its range.</summary>
+    private const int Steps = 16;
 
-    /// <param name="mtu">longest packet of a task</param>
-    /// <exception cref="NetworkException">this host cannot look</exception>
+    /// <param name="mtu">the MTU of tasks</param>
+    /// <exception cref="NetworkException">the check cannot run on this host</exception>
     internal async Task<ImmutableArray<WayFacts>> RunAsync(NetworkView view, int mtu, CancellationToken ct)
     {
-        // Others have no router, or are lost.
+        // Nodes without tasks have no router, or are down.
         var nodes = view.Tasks.Values.Select(task => task.Node).Distinct()
             .Where(number => number != view.Self && view.Nodes.ContainsKey(number))
             .Select(number => view.Nodes[number]).ToArray();
-        var answered = await AskAsync(nodes.Select(node => new Echo(node.Number, RouterPing.Shortest)), Tries, ct);
-        var silent = nodes.Where(node => !answered.ContainsKey(node.Number)).ToArray();
-        var heard = silent.Length == 0 ? [] : await HeardAsync(silent, view, ct);
-        var whole = await AskAsync(answered.Keys.Select(node => new Echo(node, mtu)), Tries, ct);
-        var longest = await LongestAsync([.. answered.Keys.Except(whole.Keys)], LeastMtu, mtu, ct);
+        var replied = await PingAsync(nodes.Select(node => new Echo(node.Number, RouterPing.Shortest)), Tries, ct);
+        var failed = nodes.Where(node => !replied.ContainsKey(node.Number)).ToArray();
+        var senders = failed.Length == 0 ? [] : await RecordSendersAsync(failed, view, ct);
+        var atFullMtu = await PingAsync(replied.Keys.Select(node => new Echo(node, mtu)), Tries, ct);
+        var pathMtus = await FindPathMtuAsync([.. replied.Keys.Except(atFullMtu.Keys)], MinMtu, mtu, ct);
         return
         [
             .. nodes.Select(node => new WayFacts(
                 node.Address,
-                whole.GetValueOrDefault(node.Number, longest.GetValueOrDefault(node.Number)),
-                answered.ContainsKey(node.Number) || heard.Contains(node.Address))),
+                atFullMtu.GetValueOrDefault(node.Number, pathMtus.GetValueOrDefault(node.Number)),
+                replied.ContainsKey(node.Number) || senders.Contains(node.Address))),
         ];
     }
 
-    private async Task<Dictionary<int, int>> LongestAsync(
-        ImmutableArray<int> nodes, int least, int most, CancellationToken ct)
+    /// <summary>Probes evenly spaced sizes at once, then searches the step above the largest that passed.</summary>
+    private async Task<Dictionary<int, int>> FindPathMtuAsync(
+        ImmutableArray<int> nodes, int min, int max, CancellationToken ct)
     {
-        var step = Math.Max(1, (most - least) / Lengths);
-        var found = await AskAsync(
-            nodes.SelectMany(node => Enumerable.Range(0, Lengths + 1), (node, i) => new Echo(node, least + (i * step))),
+        var step = Math.Max(1, (max - min) / Steps);
+        var found = await PingAsync(
+            nodes.SelectMany(node => Enumerable.Range(0, Steps + 1), (node, i) => new Echo(node, min + (i * step))),
             tries: 1, ct);
         if (step == 1)
             return found;
         foreach (var (node, length) in found.ToArray())
-            foreach (var (_, longer) in await LongestAsync([node], length, length + step, ct))
+            foreach (var (_, longer) in await FindPathMtuAsync([node], length, length + step, ct))
                 found[node] = longer;
         return found;
     }
 
-    /// <returns>by node, the longest that was answered</returns>
-    private async Task<Dictionary<int, int>> AskAsync(IEnumerable<Echo> questions, int tries, CancellationToken ct) =>
-        (await RouterPing.AskAsync(router, questions, tries, time, ct))
+    /// <returns>by node, the size of the largest packet that got a reply</returns>
+    private async Task<Dictionary<int, int>> PingAsync(IEnumerable<Echo> echoes, int tries, CancellationToken ct) =>
+        (await RouterPing.AskAsync(router, echoes, tries, time, ct))
         .GroupBy(echo => echo.Node).ToDictionary(node => node.Key, node => node.Max(echo => echo.Bytes));
 
-    /// <summary>Notes who sends to the data port, before a firewall of the host drops it, and asks once more.</summary>
-    /// <returns>addresses</returns>
-    private async Task<HashSet<string>> HeardAsync(
-        IEnumerable<RoutedNode> silent, NetworkView view, CancellationToken ct)
+    /// <summary>Pings again, and records the senders to the data port before the host's firewall drops them.</summary>
+    /// <returns>the senders' addresses</returns>
+    private async Task<HashSet<string>> RecordSendersAsync(
+        IEnumerable<RoutedNode> failed, NetworkView view, CancellationToken ct)
     {
         await NftAsync($$"""
             add table {{Table}}
@@ -81,7 +85,7 @@ internal sealed class ConnectivityCheck(
             """, ct);
         try
         {
-            await AskAsync(silent.Select(node => new Echo(node.Number, RouterPing.Shortest)), tries: 1, ct);
+            await PingAsync(failed.Select(node => new Echo(node.Number, RouterPing.Shortest)), tries: 1, ct);
             return [.. await ElementsAsync("from4", ct), .. await ElementsAsync("from6", ct)];
         }
         finally

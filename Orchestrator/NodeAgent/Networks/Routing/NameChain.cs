@@ -7,8 +7,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The rules for one virtual address of a service name. A connection that no rule translates is refused, as for a
-/// service without tasks. Pure.
+/// The nftables rules for one virtual address of a service name (like a Kubernetes Service). For each port, the share
+/// of tasks that are in the mesh is sent to the proxy, and the rest is balanced over the other tasks. A connection that
+/// no rule translates is refused, as for a service without tasks. Pure.
 /// </summary>
 internal static class NameChain
 {
@@ -18,35 +19,35 @@ internal static class NameChain
     {
         var (ip, family) = address.AddressFamily == AddressFamily.InterNetwork ? ("ip", "ipv4") : ("ip6", "ipv6");
         var tasks = backends.TasksOf(name).Where(task => task.IsPublished && AddressOf(task).Length > 0).ToArray();
-        var meshed = (
-            from service in backends.ServicesOf(name)
-            from port in NameBackends.MeshPortsOf(name, service)
-            where mesh.Targets.Contains(new MeshTarget($"{address}", port.Port))
-            select (Port: port, Service: service.Id)).ToLookup(pair => pair.Port, pair => pair.Service);
+        var meshed = MeshedServices(name, address, backends, mesh);
         var rules = new StringBuilder();
         foreach (var port in name.Spec.Ports.IsEmpty ? meshed.Select(services => services.Key) : name.Spec.Ports)
         {
-            var plain = Array.FindAll(tasks, task => !meshed[port].Contains(task.Service.Id));
-            if (meshed.Contains(port) && (plain.Length == 0 || plain.Length < tasks.Length))
-                rules.Append(ShareOf(port, tasks.Length - plain.Length))
-                    .Append(ProxyRules.Mesh(port.Port, ip, mesh.HasSocketMatch));
+            var unmeshed = Array.FindAll(tasks, task => !meshed[port].Contains(task.Service.Id));
+            var meshedCount = tasks.Length - unmeshed.Length;
+            // Without any task, the proxy still gets the connections.
+            if (meshed.Contains(port) && (meshedCount > 0 || tasks.Length == 0))
+                rules.Append(ShareOf(port, meshedCount)).Append(ProxyRules.Mesh(port.Port, ip, mesh.HasSocketMatch));
 
             // Tasks in the mesh get direct connections only while the proxy is down.
-            var direct = plain.Length > 0 ? plain : tasks;
-            if (direct.Length == 0)
-                continue;
-            var to = Choose(direct, $" . {port.TargetPort}");
-            rules.Append(RouterState.Dnat(
-                $"meta nfproto {family} meta l4proto {ProtocolName.Of(port.Protocol)} th dport {port.Port} ", ip,
-                direct.Length == 1 ? Rotation.OnlyEndpoint(to) : to)).Append('\n');
+            var direct = unmeshed.Length > 0 ? unmeshed : tasks;
+            if (direct.Length > 0)
+                rules.Append(DirectRule(port, direct)).Append('\n');
         }
         if (name.Spec.Ports.IsEmpty && tasks.Length > 0)
-            rules.Append(RouterState.Dnat("", ip, Choose(tasks, "")));
+            rules.Append(RouterState.Dnat("", ip, Balance(tasks, "")));
         return rules.ToString();
+
+        string DirectRule(MappedPort port, NameBackend[] targets)
+        {
+            var match = $"meta nfproto {family} meta l4proto {ProtocolName.Of(port.Protocol)} th dport {port.Port} ";
+            var to = Balance(targets, $" . {port.TargetPort}");
+            return RouterState.Dnat(match, ip, targets.Length == 1 ? Rotation.OnlyEndpoint(to) : to);
+        }
 
         string AddressOf(NameBackend task) => ip == "ip" ? task.Address.Address : task.Address.Address6;
 
-        string Choose(NameBackend[] among, string suffix) => name.Spec.BySource
+        string Balance(NameBackend[] among, string suffix) => name.Spec.BySource
             ? Rotation.BySource([.. among.Select(AddressOf)], ip, suffix)
             : Rotation.RoundRobin([.. among.Select(task => AddressOf(task) + suffix)], node);
 
@@ -55,4 +56,12 @@ internal static class NameChain
             : $"meta nfproto {family} tcp dport {port.Port} "
                 + Rotation.Share(part, tasks.Length, name.Spec.BySource, ip);
     }
+
+    /// <summary>By port, the services that the proxy serves at this address.</summary>
+    private static ILookup<MappedPort, ServiceId> MeshedServices(
+        RoutedName name, IPAddress address, NameBackends backends, MeshDiversion mesh) => (
+        from service in backends.ServicesOf(name)
+        from port in NameBackends.MeshPortsOf(name, service)
+        where mesh.Targets.Contains(new MeshTarget($"{address}", port.Port))
+        select (Port: port, Service: service.Id)).ToLookup(pair => pair.Port, pair => pair.Service);
 }

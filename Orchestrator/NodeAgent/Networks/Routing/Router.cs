@@ -9,17 +9,17 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The router's network namespace and its two links: a veth pair to the host, and a VXLAN device to the other routers.
-/// A partial setup left by a killed daemon is completed or recreated.
+/// The router: the node's network namespace for overlay traffic. It has two links: a veth pair to the host, and a VXLAN
+/// device to the other routers. A partial setup left by a killed daemon is completed or recreated.
 /// </summary>
-internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace space)
+internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns)
 {
-    private const string Mark = "swarmnet ";
+    private const string OwnerTag = "swarmnet ";
     private const string LinkNeighbor = "169.254.255.255";
     private static readonly ImmutableArray<string> Ip = ["ip", "-batch", "-"];
 
     /// <summary>Writes only changed values, because writing some sysctls has side effects.</summary>
-    private static readonly ImmutableArray<string> Set =
+    private static readonly ImmutableArray<string> SetSysctls =
     [
         "sh", "-c", """
             while read -r path value; do
@@ -54,7 +54,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
         """;
 
-    internal string Space => space.Path;
+    internal string Space => netns.Path;
 
     /// <summary>Checks, without starting a program, what can break without a notification on the host.</summary>
     internal bool IsIntact() => HasLinkNeighbor() && HasDefaultRoute()
@@ -63,7 +63,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal IEnumerable<string> ReadLinkNames() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/dev")
         .Split('\n').Where(line => line.Contains(':')).Select(line => line[..line.IndexOf(':')].Trim());
 
-    /// <exception cref="NetworkException">another daemon has the host's networks</exception>
+    /// <exception cref="NetworkException">another daemon manages the host's networks</exception>
     internal async Task<RouterObservation> ObserveAsync(CancellationToken ct)
     {
         var owner = await OwnerAsync(ct);
@@ -71,7 +71,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             throw new NetworkException(
                 $"the networks of this host belong to the daemon with the data directory {owner}: only one daemon per "
                 + "host can manage networks");
-        var devices = owner == settings.DataDirectory ? await InsideAsync(ct) : [];
+        var devices = owner == settings.DataDirectory ? await RouterDevicesAsync(ct) : [];
         var (uplink, link) = (devices.GetValueOrDefault("up0"), devices.GetValueOrDefault("vx0"));
         // A device that was down has lost its routes and neighbors, so it counts as incomplete. A read of /proc can
         // miss an entry, which alone must not replace the device.
@@ -86,24 +86,24 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         if (!exists)
         {
             await RemoveAsync(ct);
-            await programs.RunAsync("", [.. space.Mounts, "ip", "netns", "add", space.Name], "", ct);
+            await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "add", netns.Name], "", ct);
             await programs.RunAsync(
-                settings.HostSpace, Ip, $"link add sn0 type veth peer name up0 netns {space.Path}\n", ct);
+                settings.HostSpace, Ip, $"link add sn0 type veth peer name up0 netns {netns.Path}\n", ct);
         }
         await ConfigureAsync(ct);
-        if (exists && (await InsideAsync(ct)).ContainsKey("vx0"))
-            await FrameAddresses.InstallAsync(programs, space.Path, ct);
+        if (exists && (await RouterDevicesAsync(ct)).ContainsKey("vx0"))
+            await FrameAddresses.InstallAsync(programs, netns.Path, ct);
 
         // The alias is set last: a router without it is incomplete, and is recreated.
         if (!exists)
             await programs.RunAsync(
-                settings.HostSpace, ["ip", "link", "set", "sn0", "alias", Mark + settings.DataDirectory], "", ct);
+                settings.HostSpace, ["ip", "link", "set", "sn0", "alias", OwnerTag + settings.DataDirectory], "", ct);
     }
 
     /// <summary>Restores host settings that were changed externally. Idempotent.</summary>
     internal async Task KeepHostAsync(CancellationToken ct)
     {
-        await programs.RunAsync(settings.HostSpace, Set, HostSettings, ct);
+        await programs.RunAsync(settings.HostSpace, SetSysctls, HostSettings, ct);
         await new HostForwarding(programs, settings).EnableAsync(ct);
         var loopback = settings.HasIpv6 ? "route replace local ::1 dev sn0 table local metric 4096\n" : "";
         await programs.RunAsync(settings.HostSpace, Ip, "link set sn0 up\n" + loopback, ct);
@@ -113,13 +113,13 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal async Task MakeLinkAsync(DataLink link, CancellationToken ct)
     {
         // The device's UDP socket stays in the namespace in which it is created.
-        var device = $"link add vx0 netns {space.Path} address {OverlayAddresses.Mac(link.Self)} mtu {link.Mtu}";
+        var device = $"link add vx0 netns {netns.Path} address {OverlayAddresses.Mac(link.Self)} mtu {link.Mtu}";
         var local = link.Local is null ? "" : $" local {link.Local}";
         await programs.RunAsync(
             settings.HostSpace, Ip,
             $"{device} type vxlan id {OverlayAddresses.Vxlan} dstport {link.Port}{local} nolearning\n", ct);
-        await FrameAddresses.InstallAsync(programs, space.Path, ct);
-        await programs.RunAsync(space.Path, Ip, $"""
+        await FrameAddresses.InstallAsync(programs, netns.Path, ct);
+        await programs.RunAsync(netns.Path, Ip, $"""
             addr add {OverlayAddresses.Hop4(link.Self)}/{OverlayAddresses.HopPrefix} dev vx0
             link set vx0 up
             neigh replace {LinkNeighbor} lladdr 02:73:6e:00:ff:ff dev vx0 nud permanent
@@ -130,15 +130,15 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             route replace default via fe80::ffff dev vx0 onlink table 100
 
             """ : ""), ct);
-        await programs.RunAsync(space.Path, ["ip", "link", "set", "vx0", "alias", $"{link}"], "", ct);
+        await programs.RunAsync(netns.Path, ["ip", "link", "set", "vx0", "alias", $"{link}"], "", ct);
     }
 
     /// <summary>Changes the MTU without interrupting traffic.</summary>
     internal Task ResizeLinkAsync(DataLink link, CancellationToken ct) =>
-        programs.RunAsync(space.Path, Ip, $"link set vx0 mtu {link.Mtu} alias \"{link}\"\n", ct);
+        programs.RunAsync(netns.Path, Ip, $"link set vx0 mtu {link.Mtu} alias \"{link}\"\n", ct);
 
     internal Task EndLinkAsync(CancellationToken ct) =>
-        programs.RunAsync(space.Path, ["ip", "link", "del", "vx0"], "", ct);
+        programs.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
 
     /// <summary>Lists the existing chains, routes to other nodes, and gateway addresses.</summary>
     internal async Task<RouterRemains> RemainsAsync(CancellationToken ct)
@@ -150,9 +150,12 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
                     left[$"route {to}"] = new LinkEntry("", $"route del {to} via {hop} dev vx0", hop);
         foreach (var device in await ReadAsync(["ip", "-4", "-j", "addr", "show", "dev", "lo"], ct))
             foreach (var address in device.GetProperty("addr_info").EnumerateArray())
-                if (Text(address, "local") is var own && own != OverlayAddresses.Names && own != "127.0.0.1")
+            {
+                var own = Text(address, "local");
+                if (own != OverlayAddresses.Names && own != "127.0.0.1")
                     left[$"addr {own}"] = new LinkEntry("", $"addr del {own}/32 dev lo");
-        var chains = await programs.RunAsync(space.Path, ["nft", "-j", "list", "chains"], "", ct);
+            }
+        var chains = await programs.RunAsync(netns.Path, ["nft", "-j", "list", "chains"], "", ct);
         using var document = JsonDocument.Parse(chains);
         return new RouterRemains(
             [
@@ -163,7 +166,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             ], left);
     }
 
-    /// <returns>whether no other daemon has the host's networks</returns>
+    /// <returns>whether no other daemon manages the host's networks</returns>
     internal async Task<bool> IsFreeAsync(CancellationToken ct) => IsOurs(await OwnerAsync(ct));
 
     /// <summary>Removes the router, if it exists.</summary>
@@ -172,12 +175,12 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         // Deleted first, because the kernel removes it asynchronously once its peer's namespace is deleted.
         if ((await DevicesAsync(settings.HostSpace, ct)).ContainsKey("sn0"))
             await programs.RunAsync(settings.HostSpace, ["ip", "link", "del", "sn0"], "", ct);
-        if (File.Exists(space.Path))
+        if (File.Exists(netns.Path))
         {
             // Processes may keep the namespace alive for a while, and the device would keep its port.
-            if ((await InsideAsync(ct)).ContainsKey("vx0"))
+            if ((await RouterDevicesAsync(ct)).ContainsKey("vx0"))
                 await EndLinkAsync(ct);
-            await programs.RunAsync("", [.. space.Mounts, "ip", "netns", "del", space.Name], "", ct);
+            await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "del", netns.Name], "", ct);
         }
     }
 
@@ -188,7 +191,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private bool HasDefaultRoute() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/route", maxLines: 2)
         .Contains("\nup0\t00000000\t", StringComparison.Ordinal);
 
-    /// <summary>A daemon whose data directory is gone does not come back.</summary>
+    /// <summary>Also true if the owner's data directory is gone, because that daemon will not return.</summary>
     private bool IsOurs(string? owner) =>
         owner is null || owner == settings.DataDirectory || !Directory.Exists(owner);
 
@@ -196,8 +199,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private async Task ConfigureAsync(CancellationToken ct)
     {
         await KeepHostAsync(ct);
-        await programs.RunAsync(space.Path, Set, RouterSettings, ct);
-        await programs.RunAsync(space.Path, Ip, $"""
+        await programs.RunAsync(netns.Path, SetSysctls, RouterSettings, ct);
+        await programs.RunAsync(netns.Path, Ip, $"""
             link set lo up
             addr replace {OverlayAddresses.Names}/32 dev lo
             addr replace {OverlayAddresses.Router4}/30 dev up0
@@ -219,22 +222,22 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         }.Where(rule => !rules.Contains(rule.Priority)).Select(rule => $"rule add pref {rule.Priority} {rule.Rule}\n");
         var text = string.Concat(missing) + (rules.Contains(0) ? "rule del pref 0\n" : "");
         if (text.Length > 0)
-            await programs.RunAsync(space.Path, ["ip", family, "-batch", "-"], text, ct);
+            await programs.RunAsync(netns.Path, ["ip", family, "-batch", "-"], text, ct);
     }
 
     /// <returns>the data directory of the daemon that owns the router; null if there is no complete router</returns>
     private async Task<string?> OwnerAsync(CancellationToken ct) =>
         (await DevicesAsync(settings.HostSpace, ct)).GetValueOrDefault("sn0")?.Alias is { } alias
-            && alias.StartsWith(Mark, StringComparison.Ordinal)
-            ? alias[Mark.Length..]
+            && alias.StartsWith(OwnerTag, StringComparison.Ordinal)
+            ? alias[OwnerTag.Length..]
             : null;
 
     /// <summary>Tolerates a namespace that a killed daemon only partially created.</summary>
-    private async Task<Dictionary<string, Device>> InsideAsync(CancellationToken ct)
+    private async Task<Dictionary<string, Device>> RouterDevicesAsync(CancellationToken ct)
     {
         try
         {
-            return await DevicesAsync(space.Path, ct);
+            return await DevicesAsync(netns.Path, ct);
         }
         catch (NetworkException)
         {
@@ -253,7 +256,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     private async Task<ImmutableArray<JsonElement>> ReadAsync(ImmutableArray<string> command, CancellationToken ct)
     {
-        var output = await programs.RunAsync(space.Path, command, "", ct);
+        var output = await programs.RunAsync(netns.Path, command, "", ct);
         using var document = JsonDocument.Parse(output.Length == 0 ? "[]" : output);
         return [.. document.RootElement.Clone().EnumerateArray()];
     }

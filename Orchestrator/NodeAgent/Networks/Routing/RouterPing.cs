@@ -5,90 +5,91 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>A packet of this length, there and back.</summary>
-/// <param name="Node">number of the other node</param>
-/// <param name="Bytes">with the IPv4 header</param>
+/// <summary>An ICMP echo request or reply.</summary>
+/// <param name="Node">the other node's number</param>
+/// <param name="Bytes">the packet's size, including the IPv4 header</param>
 internal readonly record struct Echo(int Node, int Bytes);
 
-/// <summary>Asks the routers of other nodes, on the way that packets of tasks take.</summary>
+/// <summary>Pings the router namespaces of other nodes, over the path that tasks' packets take.</summary>
 internal static class RouterPing
 {
     internal const int Shortest = Headers + 8;
 
     private const int IpHeader = 20;
     private const int Headers = IpHeader + 8;
-    private const int Request = 8;
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(700);
+    private const int EchoRequestType = 8;
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromMilliseconds(700);
 
-    /// <summary>Answers to two askers at once count for both: it is the same way.</summary>
-    private static readonly ushort Asker = (ushort)Environment.ProcessId;
+    /// <summary>Concurrent callers share this identifier, and thus their replies, which test the same path.</summary>
+    private static readonly ushort EchoId = (ushort)Environment.ProcessId;
 
-    /// <param name="space">path of the router's namespace</param>
-    /// <param name="tries">more than one where a single packet that is lost must not count</param>
-    /// <returns>those that were answered</returns>
-    /// <exception cref="NetworkException">nothing can be sent there</exception>
+    /// <param name="netns">the path of the router's network namespace</param>
+    /// <param name="tries">more than 1 to tolerate packet loss</param>
+    /// <returns>the requests that got a reply</returns>
+    /// <exception cref="NetworkException">no socket can be opened in the namespace</exception>
     internal static async Task<HashSet<Echo>> AskAsync(
-        string space, IEnumerable<Echo> questions, int tries, TimeProvider time, CancellationToken ct)
+        string netns, IEnumerable<Echo> requests, int tries, TimeProvider time, CancellationToken ct)
     {
-        using var socket = NamespaceThread.OpenSocket(space, SocketType.Raw);
+        using var socket = NamespaceThread.OpenSocket(netns, SocketType.Raw);
         socket.DontFragment = true;
-        var open = questions.ToHashSet();
-        var answered = new HashSet<Echo>();
-        for (var i = 0; i < tries && open.Count > 0; i++)
+        var pending = requests.ToHashSet();
+        var replied = new HashSet<Echo>();
+        for (var i = 0; i < tries && pending.Count > 0; i++)
         {
-            foreach (var question in open)
-                Send(socket, question);
-            await HearAsync(socket, open, answered, time, ct);
+            foreach (var request in pending)
+                Send(socket, request);
+            await ReceiveRepliesAsync(socket, pending, replied, time, ct);
         }
-        return answered;
+        return replied;
     }
 
-    /// <summary>Until nothing is open, or for as long as an answer may take.</summary>
-    private static async Task HearAsync(
-        Socket socket, HashSet<Echo> open, HashSet<Echo> answered, TimeProvider time, CancellationToken ct)
+    /// <summary>Receives until no request is pending, or the timeout expires.</summary>
+    private static async Task ReceiveRepliesAsync(
+        Socket socket, HashSet<Echo> pending, HashSet<Echo> replied, TimeProvider time, CancellationToken ct)
     {
-        using var patience = new CancellationTokenSource(Patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, patience.Token);
+        using var timeout = new CancellationTokenSource(ReplyTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         var packet = new byte[ushort.MaxValue];
         try
         {
-            while (open.Count > 0)
+            while (pending.Count > 0)
             {
-                var length = await socket.ReceiveAsync(packet, either.Token);
-                if (Read(packet.AsSpan(0, length)) is { } echo && open.Remove(echo))
-                    answered.Add(echo);
+                var length = await socket.ReceiveAsync(packet, linked.Token);
+                if (Read(packet.AsSpan(0, length)) is { } echo && pending.Remove(echo))
+                    replied.Add(echo);
             }
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            // Whoever has not answered by now does not.
+            // The remaining requests have timed out.
         }
     }
 
-    private static void Send(Socket socket, Echo question)
+    private static void Send(Socket socket, Echo request)
     {
-        var message = new byte[question.Bytes - IpHeader];
-        message[0] = Request;
-        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(4), Asker);
+        var message = new byte[request.Bytes - IpHeader];
+        message[0] = EchoRequestType;
+        BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(4), EchoId);
         BinaryPrimitives.WriteUInt16BigEndian(message.AsSpan(2), Checksum(message));
         try
         {
-            socket.SendTo(message, new IPEndPoint(IPAddress.Parse(OverlayAddresses.Hop4(question.Node)), 0));
+            socket.SendTo(message, new IPEndPoint(IPAddress.Parse(OverlayAddresses.Hop4(request.Node)), 0));
         }
         catch (SocketException)
         {
-            // The kernel knows already that it does not get there.
+            // The kernel already considers the node unreachable.
         }
     }
 
-    /// <returns>null for what is no answer to us</returns>
+    /// <returns>null unless the packet is an echo reply with this process's identifier</returns>
     private static Echo? Read(ReadOnlySpan<byte> packet)
     {
         var header = packet.Length < Headers ? 0 : (packet[0] & 15) * 4;
-        return header >= IpHeader && packet.Length >= header + 8 && packet[header] == 0
-            && BinaryPrimitives.ReadUInt16BigEndian(packet[(header + 4)..]) == Asker
-            ? new Echo((packet[14] << 8) | packet[15], packet.Length)
-            : null;
+        if (header < IpHeader || packet.Length < header + 8)
+            return null;
+        var isOwnReply = packet[header] == 0 && BinaryPrimitives.ReadUInt16BigEndian(packet[(header + 4)..]) == EchoId;
+        // The last two bytes of the source address are the node's number.
+        return isOwnReply ? new Echo((packet[14] << 8) | packet[15], packet.Length) : null;
     }
 
     /// <summary>The Internet checksum of RFC 1071.</summary>

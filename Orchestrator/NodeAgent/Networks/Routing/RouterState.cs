@@ -7,9 +7,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The router's kernel state for a cluster view, as text. Equal text needs no change.</summary>
+/// <summary>The desired kernel state of the router namespace, as text. Equal text needs no change.</summary>
 /// <param name="Chains">rules by the name of their chain in the table <c>inet sn</c>, one per line</param>
-/// <param name="Elements">of <see cref="RouterRules.Sets"/></param>
+/// <param name="Elements">the elements of <see cref="RouterRules.Sets"/></param>
 /// <param name="Links">for <c>ip -batch</c>: routes, neighbours, gateways</param>
 /// <param name="Forwarding">for <c>bridge -batch</c>: where frames for other routers go</param>
 internal sealed record RouterState(
@@ -21,7 +21,7 @@ internal sealed record RouterState(
     private static RouterState New() => new(
         new(StringComparer.Ordinal), new(RuleElement.Order), new(StringComparer.Ordinal), new(StringComparer.Ordinal));
 
-    /// <param name="networks">those that tasks of this node are on</param>
+    /// <param name="networks">the networks of this node's tasks</param>
     /// <param name="published">host ports that are forwarded to this node's tasks</param>
     /// <param name="hasIpv6">the kernel supports IPv6 routes</param>
     /// <param name="mesh">null if no connection goes through the mesh</param>
@@ -32,28 +32,21 @@ internal sealed record RouterState(
         var state = New();
         foreach (var node in view.Nodes.Values)
             state.AddNode(node, view);
-        var carried = networks.Where(network => network.ForeignDriver.Length == 0)
+        var local = networks.Where(network => network.ForeignDriver.Length == 0)
             .ToDictionary(network => network.Id);
-        foreach (var network in carried.Values)
+        foreach (var network in local.Values)
             state.AddNetwork(network);
         foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
             state.AddRoutes(task);
 
         var serving = view.Tasks.Values.Where(task => task.Serves).ToLookup(task => task.Service);
         foreach (var service in view.Services.Values)
-        {
-            var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
-            var backends = starting is null ? serving[service.Id] : serving[service.Id].DefaultIfEmpty(starting);
-            foreach (var endpoint in service.Endpoints.Where(endpoint => carried.ContainsKey(endpoint.Network)))
-                state.AddVirtual(service, endpoint, backends, view.Self, mesh ?? MeshDiversion.None);
-            foreach (var port in service.Ports.Where(port => port.Published > 0))
-                state.AddPublished(service, port, serving[service.Id], view.Self);
-        }
-        foreach (var route in PrimaryRoutes.Of(view).Where(route => carried.ContainsKey(route.Network)))
+            state.AddService(service, serving[service.Id], view, local, mesh ?? MeshDiversion.None);
+        foreach (var route in PrimaryRoutes.Of(view).Where(route => local.ContainsKey(route.Network)))
             state.AddPrimary(route);
-        state.AddHolds(view);
+        state.AddSynDrops(view);
         if (!view.Names.IsEmpty)
-            state.AddNames(view, carried, mesh ?? MeshDiversion.None);
+            state.AddNames(view, local, mesh ?? MeshDiversion.None);
         foreach (var port in ProxyRules.GatewayPorts(view))
             state.AddGateway(port, view);
         foreach (var former in FormerEntries(view).ToLookup(entry => entry.Value, entry => entry.Key))
@@ -137,6 +130,18 @@ internal sealed record RouterState(
             }
     }
 
+    private void AddService(
+        RoutedService service, IEnumerable<RoutedTask> serving, NetworkView view,
+        Dictionary<NetworkId, RoutedNetwork> local, MeshDiversion mesh)
+    {
+        var starting = view.Tasks.GetValueOrDefault(service.Starting?.Value ?? "");
+        var backends = starting is null ? serving : serving.DefaultIfEmpty(starting);
+        foreach (var endpoint in service.Endpoints.Where(endpoint => local.ContainsKey(endpoint.Network)))
+            AddVirtual(service, endpoint, backends, view.Self, mesh);
+        foreach (var port in service.Ports.Where(port => port.Published > 0))
+            AddPublished(service, port, serving, view.Self);
+    }
+
     private void AddVirtual(
         RoutedService service, RoutedEndpoint endpoint, IEnumerable<RoutedTask> serving, int self, MeshDiversion mesh)
     {
@@ -150,26 +155,29 @@ internal sealed record RouterState(
                 var diverted = string.Concat((service.Http?.MeshPorts ?? [])
                     .Where(port => mesh.Targets.Contains(new MeshTarget(text, port)))
                     .Select(port => ProxyRules.Mesh(port, Protocol(address), mesh.HasSocketMatch)));
-                Chains[chain] = own.Length == 0 ? diverted : diverted + Dnat("", Protocol(address), service.BySource
-                    ? Rotation.BySource(own, Protocol(address))
-                    : Rotation.RoundRobin(own, $"{self} {chain}"));
+                if (own.Length == 0)
+                    Chains[chain] = diverted;
+                else
+                    Chains[chain] = diverted + Dnat("", Protocol(address), service.BySource
+                        ? Rotation.BySource(own, Protocol(address))
+                        : Rotation.RoundRobin(own, $"{self} {chain}"));
                 Elements.Add(new RuleElement($"inet sn vip{family}", $"{address}", $"goto {chain}"));
             }
     }
 
     /// <summary>
-    /// A client retransmits a dropped SYN, and so reaches the successor. The service's own tasks are still refused:
-    /// one that looks for peers while it starts would wait for itself.
+    /// Drops new connections during a planned replacement: the client retransmits its SYN, and reaches the new task.
+    /// The service's own tasks are still refused: one that looks for peers while it starts would wait for itself.
     /// </summary>
-    private void AddHolds(NetworkView view)
+    private void AddSynDrops(NetworkView view)
     {
         ILookup<ServiceId, RoutedTask>? tasks = null;
         foreach (var service in view.Services.Values.Where(service => service.HoldsConnections))
         {
             tasks ??= view.Tasks.Values.Where(task => task.Node == view.Self).ToLookup(task => task.Service);
-            var own = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(Both)
+            var own = string.Concat(tasks[service.Id].SelectMany(task => task.Addresses).SelectMany(IpsOf)
                 .Select(address => $"{Protocol(address)} saddr {address} accept\n"));
-            var addresses = service.Endpoints.SelectMany(one => new[] { Ip(one.Address), Ip(one.Address6) });
+            var addresses = service.Endpoints.SelectMany(at => new[] { Ip(at.Address), Ip(at.Address6) });
             foreach (var chain in addresses.OfType<IPAddress>().Select(VirtualChain).Where(Chains.ContainsKey))
                 Chains[chain] = $"{Chains[chain].TrimEnd()}\n{own}meta l4proto tcp drop".TrimStart();
         }
@@ -184,12 +192,12 @@ internal sealed record RouterState(
 
     private static string VirtualChain(IPAddress address) => $"vip_{address}".Replace(':', '-');
 
-    private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> carried, MeshDiversion mesh)
+    private void AddNames(NetworkView view, Dictionary<NetworkId, RoutedNetwork> local, MeshDiversion mesh)
     {
         var backends = new NameBackends(view);
         foreach (var name in view.Names.Values)
-            if (name.Address is { } both && carried.TryGetValue(both.Network, out var network))
-                foreach (var address in Both(both).Where(address => Family(address) == 4 || !network.HidesIpv6))
+            if (name.Address is { } both && local.TryGetValue(both.Network, out var network))
+                foreach (var address in IpsOf(both).Where(address => Family(address) == 4 || !network.HidesIpv6))
                 {
                     var chain = VirtualChain(address);
                     Chains[chain] = NameChain.Of(name, address, backends, mesh, $"{view.Self} {chain}");
@@ -246,7 +254,7 @@ internal sealed record RouterState(
         return former;
     }
 
-    /// <summary>No other task may get the clients of a port that leads to one slot.</summary>
+    /// <summary>False if a port is bound to one slot, whose clients no other task may get.</summary>
     private static bool CanRedirect(RoutedService service) =>
         service.Ports.Any(port => port.Published > 0) && !service.Ports.Any(port => SlotTargets.IsSlotPort(port.Name));
 
@@ -299,12 +307,12 @@ internal sealed record RouterState(
 
     /// <summary>Addresses of these tasks on the network, both families.</summary>
     private static IPAddress[] Targets(IEnumerable<RoutedTask> tasks, NetworkId network) =>
-        [.. tasks.SelectMany(task => task.Addresses).Where(address => address.Network == network).SelectMany(Both)];
+        [.. tasks.SelectMany(task => task.Addresses).Where(address => address.Network == network).SelectMany(IpsOf)];
 
     /// <summary>The addresses at which the task receives traffic from published ports.</summary>
-    private static IEnumerable<IPAddress> EntriesOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(Both);
+    private static IEnumerable<IPAddress> EntriesOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(IpsOf);
 
-    private static IEnumerable<IPAddress> Both(NetworkAddress address) =>
+    private static IEnumerable<IPAddress> IpsOf(NetworkAddress address) =>
         new[] { Ip(address.Address), Ip(address.Address6) }.OfType<IPAddress>();
 
     private static IPAddress? Ip(string text) => IPAddress.TryParse(text, out var address) ? address : null;
@@ -315,18 +323,21 @@ internal sealed record RouterState(
 }
 
 /// <summary>An element of a set, or of a map when it has a value.</summary>
-/// <param name="Set">with family and table</param>
+/// <param name="Set">the set's name, including the family and table</param>
 internal readonly record struct RuleElement(string Set, string Key, string Value = "")
 {
-    internal static IComparer<RuleElement> Order { get; } = Comparer<RuleElement>.Create((one, other) =>
-        string.CompareOrdinal(one.Set, other.Set) is not 0 and var sets ? sets
-            : string.CompareOrdinal(one.Key, other.Key) is not 0 and var keys ? keys
-            : string.CompareOrdinal(one.Value, other.Value));
+    internal static IComparer<RuleElement> Order { get; } = Comparer<RuleElement>.Create((left, right) =>
+    {
+        var order = string.CompareOrdinal(left.Set, right.Set);
+        if (order == 0)
+            order = string.CompareOrdinal(left.Key, right.Key);
+        return order == 0 ? string.CompareOrdinal(left.Value, right.Value) : order;
+    });
 
     public override string ToString() => Value.Length == 0 ? Key : $"{Key} : {Value}";
 }
 
 /// <summary>The <c>ip</c> or <c>bridge</c> commands that create and remove an entry.</summary>
-/// <param name="Make">idempotent; empty for an entry that was found in the kernel</param>
+/// <param name="Make">the idempotent create command; empty for an entry that was found in the kernel</param>
 /// <param name="Hop">the next hop of a route to a task; empty for anything else</param>
 internal readonly record struct LinkEntry(string Make, string Undo, string Hop = "");

@@ -8,13 +8,13 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
-/// <summary>Limits connections, and reads what precedes TLS and HTTP on them.</summary>
+/// <summary>Limits connections, and reads their preamble before TLS and HTTP begin.</summary>
 internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _byClient = new(StringComparer.Ordinal);
 
-    /// <summary>Oldest first. Refusing new connections instead would let slow clients lock everyone out.</summary>
+    /// <summary>Connections without a request yet, oldest first. Evicting them defeats slow-client attacks.</summary>
     private readonly LinkedList<ConnectionContext> _pending = [];
     private int _count;
 
@@ -50,7 +50,7 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         connection.Features.GetRequiredFeature<IConnectionSocketFeature>().Socket,
         (IPEndPoint)connection.LocalEndPoint!);
 
-    /// <summary>The host translates the destination of an outside client to the router. A task bypasses it.</summary>
+    /// <summary>The host rewrites an external client's destination to the router's address, but not a task's.</summary>
     private static TaskOrigin? OriginOf(ConnectionContext connection, TaskClients clients)
     {
         if (!clients.IsUplink(RemoteClient.Plain(((IPEndPoint)connection.LocalEndPoint!).Address)))
@@ -61,7 +61,7 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
             : new TaskOrigin(RemoteClient.Plain(((IPEndPoint)connection.RemoteEndPoint!).Address), dialled);
     }
 
-    /// <param name="key">null if the peer stands for many clients</param>
+    /// <param name="key">null if the peer is a proxy for many clients</param>
     private bool TryEnter(ConnectionContext connection, ClientConnection client, string? key)
     {
         ConnectionContext? oldest = null;
@@ -112,28 +112,22 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         // A connection pool of a calling service may connect long before its first request.
         using var limit = new CancellationTokenSource(
             client.Kind == ListenerKind.Mesh ? limits.KeepAliveTimeout : limits.HeadersTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(
             limit.Token, closing.ConnectionClosedRequested);
         try
         {
             while (isBalancer)
             {
-                var read = await input.ReadAsync(either.Token);
-                var status = ProxyProtocolHeader.Parse(
-                    Start(read.Buffer, ProxyProtocolHeader.MaxBytes), out var length, out var source);
-                if (status == OperationStatus.InvalidData
-                    || (status == OperationStatus.NeedMoreData && read.IsCompleted))
+                var read = await input.ReadAsync(linked.Token);
+                var status = ConsumeProxyHeader(connection, client, read.Buffer, read.IsCompleted);
+                if (status == OperationStatus.InvalidData)
                     return false;
                 isBalancer = status != OperationStatus.Done;
-                var end = read.Buffer.GetPosition(length);
-                input.AdvanceTo(end, isBalancer ? read.Buffer.End : end);
-                if (source is not null)
-                    client.Peer = new RemoteClient(source);
             }
             while (client.Kind != ListenerKind.Https)
             {
-                var read = await input.ReadAsync(either.Token);
-                var start = Start(read.Buffer, CleartextHttp2.Preface.Length);
+                var read = await input.ReadAsync(linked.Token);
+                var start = FirstBytes(read.Buffer, CleartextHttp2.Preface.Length);
                 var isUndecided = start.Length < CleartextHttp2.Preface.Length;
                 if (CleartextHttp2.Preface.SequenceEqual(start))
                     CleartextHttp2.Select(connection.Features);
@@ -149,8 +143,24 @@ internal sealed class ConnectionAdmission(ProxyState state, ProxyLimits limits, 
         }
     }
 
-    private static ReadOnlySpan<byte> Start(ReadOnlySequence<byte> buffer, int max) =>
-        buffer.Slice(0, Math.Min(max, buffer.Length)) is var start && start.IsSingleSegment
-            ? start.FirstSpan
-            : start.ToArray();
+    /// <summary>Sets the client's peer from a complete header. A truncated header is invalid.</summary>
+    private static OperationStatus ConsumeProxyHeader(
+        ConnectionContext connection, ClientConnection client, ReadOnlySequence<byte> buffer, bool hasEnded)
+    {
+        var status = ProxyProtocolHeader.Parse(
+            FirstBytes(buffer, ProxyProtocolHeader.MaxBytes), out var length, out var source);
+        if (status == OperationStatus.InvalidData || (status == OperationStatus.NeedMoreData && hasEnded))
+            return OperationStatus.InvalidData;
+        var end = buffer.GetPosition(length);
+        connection.Transport.Input.AdvanceTo(end, status == OperationStatus.Done ? end : buffer.End);
+        if (source is not null)
+            client.Peer = new RemoteClient(source);
+        return status;
+    }
+
+    private static ReadOnlySpan<byte> FirstBytes(ReadOnlySequence<byte> buffer, int max)
+    {
+        var start = buffer.Slice(0, Math.Min(max, buffer.Length));
+        return start.IsSingleSegment ? start.FirstSpan : start.ToArray();
+    }
 }

@@ -23,10 +23,12 @@ internal static class ProxyProtocolHeader
     public static OperationStatus Parse(ReadOnlySpan<byte> input, out int length, out IPAddress? source)
     {
         (length, source) = (0, null);
-        return input.StartsWith(TextSignature) ? ParseText(input, ref length, ref source)
-            : input.StartsWith(BinarySignature) ? ParseBinary(input, ref length, ref source)
-            : TextSignature.StartsWith(input) || BinarySignature.StartsWith(input) ? OperationStatus.NeedMoreData
-            : OperationStatus.Done;
+        if (input.StartsWith(TextSignature))
+            return ParseText(input, ref length, ref source);
+        if (input.StartsWith(BinarySignature))
+            return ParseBinary(input, ref length, ref source);
+        var mayBeHeader = TextSignature.StartsWith(input) || BinarySignature.StartsWith(input);
+        return mayBeHeader ? OperationStatus.NeedMoreData : OperationStatus.Done;
     }
 
     private static OperationStatus ParseText(ReadOnlySpan<byte> input, ref int length, ref IPAddress? source)
@@ -52,7 +54,7 @@ internal static class ProxyProtocolHeader
             return OperationStatus.NeedMoreData;
         var (command, family) = (input[12], input[13]);
         var total = BinaryPrefixBytes + BinaryPrimitives.ReadUInt16BigEndian(input[14..]);
-        var addressBytes = command == Local ? 0 : family == Tcp4 ? 4 : family == Tcp6 ? 16 : 0;
+        var addressBytes = command == Local ? 0 : family switch { Tcp4 => 4, Tcp6 => 16, _ => 0 };
 
         // Two addresses, then two ports.
         if (command is not (Local or Proxied) || total > MaxBytes

@@ -7,12 +7,12 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 /// <summary>
-/// The lookups for one <see cref="ProxyConfig"/>. They never change. Connections, counters and limits live in the
-/// <see cref="Upstream"/> objects, which the next table takes over.
+/// The immutable lookup tables for one <see cref="ProxyConfig"/>. Connections, counters and limits live in the
+/// <see cref="Upstream"/> objects, which the next table reuses.
 /// </summary>
 internal sealed class ProxyTable
 {
-    /// <summary>The next table takes them over, with their verified passwords.</summary>
+    /// <summary>The next table reuses these, with their caches of verified passwords.</summary>
     private readonly Dictionary<(ServiceId Service, string File), BasicLogins> _logins = [];
 
     private ProxyTable(ProxyConfig config, Dictionary<ServiceId, Upstream> upstreams, ProxyTable? before)
@@ -33,10 +33,10 @@ internal sealed class ProxyTable
         foreach (var service in config.Services)
             foreach (var address in service.VirtualAddresses)
                 ByVirtualAddress[IPAddress.Parse(address)] = upstreams[service.Id];
-        foreach (var same in config.Services
+        foreach (var group in config.Services
             .SelectMany(service => service.Aliases, (service, alias) => (Alias: alias, Upstream: upstreams[service.Id]))
             .GroupBy(pair => pair.Alias, pair => pair.Upstream))
-            ByAlias[new IPEndPoint(IPAddress.Parse(same.Key.Address), same.Key.Port)] = new(same.Key, [.. same]);
+            ByAlias[new IPEndPoint(IPAddress.Parse(group.Key.Address), group.Key.Port)] = new(group.Key, [.. group]);
         foreach (var caller in config.Callers)
             foreach (var address in caller.Addresses)
                 Callers[IPAddress.Parse(address)] = caller;
@@ -98,10 +98,15 @@ internal sealed class ProxyTable
     private static IPAddress? SourceOf(ProxyConfig config) =>
         config.SourceAddress.Length > 0 ? IPAddress.Parse(config.SourceAddress) : null;
 
-    private static (GatewayRoute? Route, bool HasDotSegment) Match(PathTable? paths, string target) =>
-        paths is not { HasPrefixes: true } ? (paths?.Root, false)
-        : RequestPath.Normalize(target) is { IsEmpty: false } path ? (paths.Find(path), false)
-        : (null, true);
+    private static (GatewayRoute? Route, bool HasDotSegment) Match(PathTable? paths, string target)
+    {
+        if (paths is not { HasPrefixes: true })
+            return (paths?.Root, false);
+        var path = RequestPath.Normalize(target);
+        if (path.IsEmpty)
+            return (null, true);
+        return (paths.Find(path), false);
+    }
 
     private IEnumerable<GatewayRoute> RoutesOf(ProxyService service, ProxyTable? before)
     {

@@ -50,17 +50,20 @@ internal static class RequestPath
         var inParameters = false;
         while (at < path.Length)
         {
-            var (next, width) = path[at..] is ['%', var high, var low, ..] && char.IsAsciiHexDigit(high)
-                && char.IsAsciiHexDigit(low)
-                    ? ((char)((Uri.FromHex(high) * 16) + Uri.FromHex(low)), 3)
-                    : (path[at], 1);
-            if (next is '/' or '\\' && segment.Length > 0)
+            var (next, width) = DecodeFirst(path[at..]);
+            var isSeparator = next is '/' or '\\';
+            if (isSeparator && segment.Length > 0)
                 break;
             at += width;
-            inParameters = next is not ('/' or '\\') && (inParameters || next == ';');
-            if (!inParameters && next is not ('/' or '\\'))
+            inParameters = !isSeparator && (inParameters || next == ';');
+            if (!inParameters && !isSeparator)
                 segment.Append(next);
         }
         return segment.Length > 0 ? segment.ToString() : null;
     }
+
+    private static (char Value, int Width) DecodeFirst(ReadOnlySpan<char> text) =>
+        text is ['%', var high, var low, ..] && char.IsAsciiHexDigit(high) && char.IsAsciiHexDigit(low)
+            ? ((char)((Uri.FromHex(high) * 16) + Uri.FromHex(low)), 3)
+            : (text[0], 1);
 }

@@ -2,9 +2,9 @@ using System.Net;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>What a request needs from a task.</summary>
-/// <param name="NeedsInferredPort">its route names no port</param>
-/// <param name="Tried">tasks that have already failed it</param>
+/// <summary>The criteria for choosing a request's task.</summary>
+/// <param name="NeedsInferredPort">the request's route has no explicit port</param>
+/// <param name="Tried">tasks that have already failed this request</param>
 /// <param name="Affinity">equal values prefer the same task; null for none</param>
 internal readonly record struct BackendQuery(bool NeedsInferredPort, List<Backend>? Tried, ulong? Affinity, long Now)
 {
@@ -18,7 +18,7 @@ internal sealed class BackendPool
     /// <summary>Random draws before a scan for an eligible task.</summary>
     private const int Draws = 4;
 
-    /// <summary>The analysis of a canary needs its trial requests as evidence.</summary>
+    /// <summary>Canaries are ejected only briefly, because their analysis needs requests as evidence.</summary>
     private static readonly TimeSpan CanaryEjection = TimeSpan.FromSeconds(2);
 
     private readonly Backend[] _all;
@@ -68,9 +68,9 @@ internal sealed class BackendPool
     /// <param name="evenEjected">an ejected task is better than none</param>
     public Backend? Choose(in BackendQuery query, bool evenEjected)
     {
-        // A retry must not depend on the revision that is on trial.
+        // A retry prefers the stable revision, so that it does not depend on the canary.
         var wantsCanary = _canaries.Length > 0 && query.Tried is null
-            && (int)(Mix(query.Affinity ?? Next()) % 100) < _canaryPercent;
+            && (int)(Mix(query.Affinity ?? NextRandom()) % 100) < _canaryPercent;
         var (first, second) = wantsCanary ? (_canaries, _stable) : (_stable, _canaries);
         return Choose(first, query, evenEjected: false) ?? Choose(second, query, evenEjected: false)
             ?? Choose(_standbys, query, evenEjected: false)
@@ -83,8 +83,9 @@ internal sealed class BackendPool
     /// </summary>
     public void RecordFailure(Backend backend, HttpPolicy policy, bool isUnreachable, long now)
     {
-        if (backend.Breaker.Fail(policy) && (isUnreachable || backend.Breaker.IsEjected
-            || _all.Count(other => other.Breaker.IsEjected) < _all.Length / 2))
+        if (!backend.Breaker.Fail(policy))
+            return;
+        if (isUnreachable || backend.Breaker.IsEjected || _all.Count(peer => peer.Breaker.IsEjected) < _all.Length / 2)
             backend.Breaker.Eject(
                 _canaries.Contains(backend) && policy.EjectFor > CanaryEjection ? CanaryEjection : policy.EjectFor,
                 isUnreachable, now);
@@ -100,18 +101,21 @@ internal sealed class BackendPool
                 backend.Close();
     }
 
-    private static bool IsEligible(Backend backend, in BackendQuery query, bool evenEjected) =>
-        (evenEjected || backend.Breaker.Admits(query.Now) || (query.HasSession && !backend.Breaker.IsUnreachable))
-        && (!query.NeedsInferredPort || backend.Spec.HttpPort > 0)
-        && query.Tried?.Contains(backend) != true && !backend.IsSuspended(query.Now);
+    private static bool IsEligible(Backend backend, in BackendQuery query, bool evenEjected)
+    {
+        var isAdmitted =
+            evenEjected || backend.Breaker.Admits(query.Now) || (query.HasSession && !backend.Breaker.IsUnreachable);
+        var hasPort = !query.NeedsInferredPort || backend.Spec.HttpPort > 0;
+        return isAdmitted && hasPort && query.Tried?.Contains(backend) != true && !backend.IsSuspended(query.Now);
+    }
 
     private Backend? Choose(Backend[] group, in BackendQuery query, bool evenEjected)
     {
         if (query.Affinity is { } affinity)
             return ByAffinity(group, affinity, query, evenEjected);
-        var one = Draw(group, null, query, evenEjected);
-        var other = one is null || group.Length == 1 ? null : Draw(group, one, query, evenEjected);
-        return other?.Active < one?.Active ? other : one;
+        var first = Draw(group, null, query, evenEjected);
+        var second = first is null || group.Length == 1 ? null : Draw(group, first, query, evenEjected);
+        return second?.Active < first?.Active ? second : first;
     }
 
     /// <summary>Rendezvous hashing: a change of tasks moves only the clients of those tasks.</summary>
@@ -130,14 +134,14 @@ internal sealed class BackendPool
         var index = 0;
         for (var step = 0; group.Length > 0 && step < Draws + group.Length; step++)
         {
-            index = step < Draws ? (int)(Next() % (uint)group.Length) : (index + 1) % group.Length;
+            index = step < Draws ? (int)(NextRandom() % (uint)group.Length) : (index + 1) % group.Length;
             if (group[index] != except && IsEligible(group[index], query, evenEjected))
                 return group[index];
         }
         return null;
     }
 
-    private ulong Next() => Mix(_random += 0x9e3779b97f4a7c15);
+    private ulong NextRandom() => Mix(_random += 0x9e3779b97f4a7c15);
 
     /// <summary>The finalizer of SplitMix64.</summary>
     private static ulong Mix(ulong value)

@@ -18,7 +18,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private static readonly UriCreationOptions Verbatim = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>In an outage, for a response of unknown length, which may be an ordinary page.</summary>
+    /// <summary>How long a response of unknown length, possibly a normal page, may continue in an outage.</summary>
     private static readonly TimeSpan StreamGrace = TimeSpan.FromSeconds(5);
 
     private CancellationToken _outage;
@@ -44,7 +44,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
     /// <summary>The task may have received this attempt, even if it ended with a failed connection.</summary>
     public bool WasSent => IsRepeatable && _message is not null && SentRequests.Contains(_message);
 
-    /// <summary>The tasks that this request may have crashed or hung.</summary>
+    /// <summary>The number of tasks that this request may have crashed or hung.</summary>
     public int SuspectedCrashes { get; private set; }
 
     public TimeSpan Duration => exchange.Time.GetElapsedTime(_startedAt);
@@ -63,7 +63,7 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     /// <summary>
     /// Counts the outcome for the task's revision. Retries are not counted, because they would carry the failures of
-    /// one revision to the other. A response that began well may still be counted as failed.
+    /// one revision to the other. A response that began successfully may still be counted as failed later.
     /// </summary>
     public void Count(bool hasFailed)
     {
@@ -132,10 +132,11 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         if (wasSent && !_isTrial && status is StatusCodes.Status502BadGateway or StatusCodes.Status504GatewayTimeout)
             SuspectedCrashes++;
 
-        // One error must not move a session, which another task does not have.
+        // One error must not move a sticky session, which another task does not have.
         var upstream = exchange.Upstream!;
-        if (exchange.Attempts > upstream.Service.Http.Policy.Retries || HasReadBody || SuspectedCrashes > 1
-            || (wasSent && (!IsRepeatable || _isSticky)))
+        var isExhausted = exchange.Attempts > upstream.Service.Http.Policy.Retries || SuspectedCrashes > 1;
+        var cannotResend = HasReadBody || (wasSent && (!IsRepeatable || _isSticky));
+        if (isExhausted || cannotResend)
             return null;
         (_tried ??= []).Add(exchange.Backend!);
         var (pool, query) = (upstream.Pool, Query(exchange.Time.GetTimestamp()));
@@ -181,13 +182,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
         var response = httpContext.Response;
 
-        // YARP drops this header, but the application decides on it.
-        if (proxyResponse.Headers.NonValidated.TryGetValues(TransportSecurity, out var security))
-            response.Headers.StrictTransportSecurity = security.ToString();
         var mayHaveBody = status is not (StatusCodes.Status204NoContent or StatusCodes.Status205ResetContent);
-        if (!mayHaveBody)
-            response.ContentLength = null; // Kestrel would fail the response
-        StickyCookies.Update(exchange, exchange.Backend!);
+        AdjustHeaders(proxyResponse, response, mayHaveBody);
         var page = exchange.Route?.Rules.Pages?.ForTask(status, httpContext.Request);
         if (page is not null)
             response.Headers.ContentSecurityPolicy = default; // the task's policy could block the page's styles
@@ -198,12 +194,9 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             return false;
         }
         var isStream = IsGrpc ? !ReadGrpcStatus(proxyResponse.Headers) : HasBodyOfUnknownLength(response);
-        if (status == StatusCodes.Status101SwitchingProtocols || (isStream && IsEventStream(response)))
-            Deadline.BeginStream(TimeSpan.Zero, _outage);
-        else if (isStream)
-            Deadline.BeginStream(StreamGrace, _outage);
+        LimitStreamInOutage(response, status, isStream);
 
-        // A trial request may be a stream that lasts for hours.
+        // The circuit breaker closes now, because its trial request may be a stream that lasts for hours.
         if (!HasServerError && exchange.Backend!.Breaker.IsEjected)
             exchange.Backend.Breaker.Succeed();
         if (isStream)
@@ -220,7 +213,25 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
         return base.TransformResponseTrailersAsync(httpContext, proxyResponse, cancellationToken);
     }
 
-    /// <summary>gRPC-Web is ordinary HTTP.</summary>
+    private void AdjustHeaders(HttpResponseMessage proxyResponse, HttpResponse response, bool mayHaveBody)
+    {
+        // YARP drops this header, but the application decides on it.
+        if (proxyResponse.Headers.NonValidated.TryGetValues(TransportSecurity, out var security))
+            response.Headers.StrictTransportSecurity = security.ToString();
+        if (!mayHaveBody)
+            response.ContentLength = null; // Kestrel would fail the response
+        StickyCookies.Update(exchange, exchange.Backend!);
+    }
+
+    private void LimitStreamInOutage(HttpResponse response, int status, bool isStream)
+    {
+        if (status == StatusCodes.Status101SwitchingProtocols || (isStream && IsEventStream(response)))
+            Deadline.BeginStream(TimeSpan.Zero, _outage);
+        else if (isStream)
+            Deadline.BeginStream(StreamGrace, _outage);
+    }
+
+    /// <summary>False for gRPC-Web, which is ordinary HTTP.</summary>
     private static bool IsGrpcType(string? type) =>
         type?.StartsWith("application/grpc", StringComparison.OrdinalIgnoreCase) == true
         && type.AsSpan("application/grpc".Length) is [] or ['+' or ';', ..];
@@ -238,8 +249,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
 
     private static bool HasBodyOfUnknownLength(HttpResponse response) =>
         response is { ContentLength: null, StatusCode: >= 200 and not (204 or 205 or 304) }
-        && response.HttpContext.Request.Method is var method && !HttpMethods.IsHead(method)
-        && !HttpMethods.IsConnect(method);
+        && !HttpMethods.IsHead(response.HttpContext.Request.Method)
+        && !HttpMethods.IsConnect(response.HttpContext.Request.Method);
 
     /// <returns>whether there is a status; in the headers, that means a response without a body</returns>
     private bool ReadGrpcStatus(HttpHeaders headers)
@@ -248,7 +259,8 @@ internal sealed class ForwardAttempt(Exchange exchange, ProxyLimits limits) : Ht
             return false;
 
         // UNKNOWN, INTERNAL, UNAVAILABLE and DATA_LOSS
-        if (values.ToString() is ("2" or "13" or "14" or "15") and var code)
+        var code = values.ToString();
+        if (code is "2" or "13" or "14" or "15")
         {
             HasServerError = true;
             exchange.Fail(StatusCodes.Status500InternalServerError, $"gRPC status {code}");

@@ -6,10 +6,13 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>Forwards a request of the gateway or the mesh under its service's policy.</summary>
+/// <summary>
+/// Forwards a request of the gateway or the mesh. Each round chooses a task, sends the request, and after a failure
+/// chooses another task if a retry is safe. With a hold policy, a request without a reachable task waits for one.
+/// </summary>
 internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests held)
 {
-    /// <summary>An error code of HTTP/2.</summary>
+    /// <summary>The HTTP/2 error code REFUSED_STREAM.</summary>
     private const int RefusedStream = 7;
 
     /// <summary>A client that gives up after this time counts against a canary, which may hang.</summary>
@@ -54,11 +57,8 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                 ForwarderError? error = null;
                 try
                 {
-                    // A gRPC stream may be silent for long, and its client has its own deadline.
                     if (backend.Enter() is { } client)
-                        error = await forwarder.SendAsync(
-                            http, OriginOf(backend, exchange), client, isHttp2 ? Http2 : Http1, attempt,
-                            attempt.Deadline.Start(attempt.IsGrpc ? null : upstream.Service.Http.Policy.Timeout));
+                        error = await SendAsync(exchange, backend, client, isHttp2);
                 }
                 finally
                 {
@@ -66,25 +66,16 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
                     backend.Leave();
                 }
                 if (isHttp2 && WasRefused(error, http))
-                {
-                    // The caller's library retries this transparently, as it would without the proxy.
-                    exchange.Fail(StatusCodes.Status503ServiceUnavailable, "the task refused the stream");
-                    http.Features.GetRequiredFeature<IHttpResetFeature>().Reset(RefusedStream);
-                    return null;
-                }
+                    return RefuseStream(exchange);
                 reply = error is { } sent ? ReplyFor(sent, exchange) : LocalReply.ConnectFailed;
 
-                // The only task may not listen yet, or may just have left. That is not a failure.
                 hold ??= upstream.Service.Http.Hold;
-                mayHold = hold is not null && reply == LocalReply.ConnectFailed && !attempt.HasReadBody
-                    && attempt.SuspectedCrashes == 0;
+                mayHold = hold is not null && MayWaitAfter(attempt, reply);
                 if (!mayHold || attempt.HasAlternative())
                     Record(exchange, backend, reply);
                 if (http.Response.HasStarted || (reply is null && attempt.Next is null))
                     return EndResponse(exchange, reply);
-                backend = attempt.Next ?? (reply!.Status >= StatusCodes.Status500InternalServerError
-                    ? attempt.ChooseRetry(wasSent: reply != LocalReply.ConnectFailed, reply.Status)
-                    : null);
+                backend = attempt.Next ?? RetryTaskFor(attempt, reply!);
                 if (backend is null && mayHold)
                     exchange.Attempts--;
                 http.Response.Clear();
@@ -97,6 +88,33 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
             upstream.Leave();
         }
     }
+
+    /// <summary>gRPC gets no timeout: a stream may be idle for long, and its client has its own deadline.</summary>
+    private ValueTask<ForwarderError> SendAsync(
+        Exchange exchange, Backend backend, HttpMessageInvoker client, bool isHttp2)
+    {
+        var attempt = exchange.Attempt;
+        return forwarder.SendAsync(
+            exchange.Http, OriginOf(backend, exchange), client, isHttp2 ? Http2 : Http1, attempt,
+            attempt.Deadline.Start(attempt.IsGrpc ? null : exchange.Upstream!.Service.Http.Policy.Timeout));
+    }
+
+    /// <summary>The caller's library retries a refused stream transparently, as it would without the proxy.</summary>
+    private static LocalReply? RefuseStream(Exchange exchange)
+    {
+        exchange.Fail(StatusCodes.Status503ServiceUnavailable, "the task refused the stream");
+        exchange.Http.Features.GetRequiredFeature<IHttpResetFeature>().Reset(RefusedStream);
+        return null;
+    }
+
+    /// <summary>The only task may not listen yet, or may just have left. That is not a failure.</summary>
+    private static bool MayWaitAfter(ForwardAttempt attempt, LocalReply? reply) =>
+        reply == LocalReply.ConnectFailed && !attempt.HasReadBody && attempt.SuspectedCrashes == 0;
+
+    private static Backend? RetryTaskFor(ForwardAttempt attempt, LocalReply reply) =>
+        reply.Status >= StatusCodes.Status500InternalServerError
+            ? attempt.ChooseRetry(wasSent: reply != LocalReply.ConnectFailed, reply.Status)
+            : null;
 
     private static string OriginOf(Backend backend, Exchange exchange)
     {
@@ -153,7 +171,7 @@ internal sealed class RetryingForwarder(IHttpForwarder forwarder, HeldRequests h
         return mayExpectTls ? LocalReply.NotPlainHttp : null;
     }
 
-    /// <summary>An attempt that the client has spoiled says nothing about the task.</summary>
+    /// <summary>Updates the task's circuit breaker. A failure that the client caused does not count.</summary>
     private static void Record(Exchange exchange, Backend backend, LocalReply? reply)
     {
         var (upstream, attempt) = (exchange.Upstream!, exchange.Attempt);
