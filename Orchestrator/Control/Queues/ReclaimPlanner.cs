@@ -8,8 +8,9 @@ namespace Orchestrator.Control.Queues;
 
 /// <summary>Chooses the tasks of other queues that are preempted for a waiting task.</summary>
 /// <remarks>
-/// Without the victims, a queue must keep its guarantee and the floor in a resource that each victim reserves. The
-/// victim's replacement is then beyond both, so it cannot reclaim the capacity in turn.
+/// The claimant is the waiting task. The floor is the share level that a donor queue must keep. After the preemption,
+/// the donor must still have its guarantee and the floor in some resource that each victim reserves. The victim's
+/// replacement then exceeds both, so it cannot reclaim the capacity back.
 /// </remarks>
 internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemptions, QueueShares shares)
 {
@@ -23,11 +24,13 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     public double? FloorFor(Claimant claimant)
     {
         var (queue, demand) = (claimant.Queue, claimant.Demand);
-        double? floor = demand.IsEmpty || queue.Settings.Reclaim == ReclaimPolicy.Never ? null
-            : queue.Covers(demand) ? 0
-            : queue.Settings.Reclaim == ReclaimPolicy.FairShare ? Math.Max(shares.FairLevel, queue.LevelWith(demand, 1))
-            : null;
-        return floor is { } level && shares.All.Any(other => other != queue && other.HasSurplus(level)) ? floor : null;
+        if (demand.IsEmpty || queue.Settings.Reclaim == ReclaimPolicy.Never)
+            return null;
+        var isGuaranteed = queue.Covers(demand);
+        if (!isGuaranteed && queue.Settings.Reclaim != ReclaimPolicy.FairShare)
+            return null;
+        var floor = isGuaranteed ? 0 : Math.Max(shares.FairLevel, queue.LevelWith(demand, 1));
+        return shares.All.Any(other => other != queue && other.HasSurplus(floor)) ? floor : null;
     }
 
     /// <summary>Prefers no victims, then victims from the queues with the highest shares, then the fewest.</summary>
@@ -43,13 +46,14 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             .FirstOrDefault();
     }
 
+    /// <summary>Adds victims greedily, highest share first, until the task fits. Then drops redundant ones.</summary>
     private EvictionPlan? PlanOn(Candidate node, Claimant claimant, Dictionary<QueueShare, double> donors, double floor)
     {
         var occupants = preemptions.Occupants.Of(node.Node);
         var start = preemptions.UsageBeforeVictims(claimant.Who, node);
         var (chosen, left) = (new List<Occupant[]>(), start);
-        foreach (var occupant in occupants.Where(one => donors.ContainsKey(QueueOf(one)))
-            .OrderByDescending(one => donors[QueueOf(one)]))
+        foreach (var occupant in occupants.Where(item => donors.ContainsKey(QueueOf(item)))
+            .OrderByDescending(item => donors[QueueOf(item)]))
         {
             if (Fits(left))
                 break;
@@ -72,7 +76,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
             TasksOf(units).Aggregate(start, (usage, victim) => victim.LeftBy(usage));
     }
 
-    /// <summary>A task is preempted together with its sharers, and a sharer only with its task.</summary>
+    /// <summary>A unit of preemption: the task and its sharers, the tasks that use its network or volumes.</summary>
     /// <returns>null if one of them must stay</returns>
     private Occupant[]? WithSharers(Occupant target, ImmutableArray<Occupant> occupants)
     {
@@ -81,35 +85,41 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         var sharers = SharedTasks.FollowersOf(target.Holder, state);
         Occupant[] unit = sharers.Count == 0
             ? [target]
-            : [target, .. occupants.Where(one => !one.IsLeaving && sharers.Any(task => task.Id == one.Holder.Id))];
+            : [target, .. occupants.Where(peer => !peer.IsLeaving && sharers.Any(task => task.Id == peer.Holder.Id))];
         return unit.Any(IsBoundToNode) ? null : unit;
     }
 
-    /// <summary>Its replacement could not run elsewhere, or only without its data.</summary>
+    /// <summary>The task's replacement could not run elsewhere, or only without its data.</summary>
     private bool IsBoundToNode(Occupant occupant) =>
         occupant.Holder.OnlyNode is not null || LocalData.Has(state, occupant.Holder);
 
     /// <summary>The unit frees a resource that the claimant still lacks.</summary>
     private static bool Helps(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)
     {
-        var (request, left) = (claimant.Group.Request, unit.Aggregate(usage, (rest, one) => one.LeftBy(rest)));
-        return (left.NanoCpus < usage.NanoCpus
-                && !NodeFilters.Fits(request.NanoCpus, usage.NanoCpus, node.Capacity.NanoCpus))
-            || (left.MemoryBytes < usage.MemoryBytes
-                && !NodeFilters.Fits(request.MemoryBytes, usage.MemoryBytes, node.Capacity.MemoryBytes))
-            || request.Generic.Any(wanted => Grants.FreeOf(wanted.Kind, node.Capacity, usage) is var free
-                && free < wanted.Count && free < Grants.FreeOf(wanted.Kind, node.Capacity, left));
+        var request = claimant.Group.Request;
+        var left = unit.Aggregate(usage, (rest, victim) => victim.LeftBy(rest));
+        if (left.NanoCpus < usage.NanoCpus
+            && !NodeFilters.Fits(request.NanoCpus, usage.NanoCpus, node.Capacity.NanoCpus))
+            return true;
+        if (left.MemoryBytes < usage.MemoryBytes
+            && !NodeFilters.Fits(request.MemoryBytes, usage.MemoryBytes, node.Capacity.MemoryBytes))
+            return true;
+        return request.Generic.Any(wanted =>
+        {
+            var free = Grants.FreeOf(wanted.Kind, node.Capacity, usage);
+            return free < wanted.Count && free < Grants.FreeOf(wanted.Kind, node.Capacity, left);
+        });
     }
 
-    /// <summary>Checks the units of the last one's queue; the others are not affected by it.</summary>
+    /// <summary>Whether the last unit's queue can spare all of its units. Other queues are unaffected.</summary>
     private bool CanSpare(Occupant[][] units, double floor)
     {
         var queue = QueueOf(units[^1][0]);
         Occupant[][] own = [.. units.Where(unit => QueueOf(unit[0]) == queue)];
         var lost = TasksOf(own).SelectMany(victim => Demand.Of(victim.Spec))
-            .AggregateBy(one => one.Resource, 0.0, (sum, one) => sum + one.Amount).ToDictionary();
+            .AggregateBy(item => item.Resource, 0.0, (sum, item) => sum + item.Amount).ToDictionary();
         return own.All(unit => unit.SelectMany(victim => Demand.Of(victim.Spec))
-            .Any(one => queue.CanSpare(one.Resource, lost[one.Resource], floor)));
+            .Any(item => queue.CanSpare(item.Resource, lost[item.Resource], floor)));
     }
 
     /// <summary>A sharer of two tasks is in both units.</summary>

@@ -6,47 +6,42 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// Decides which of the <see cref="MemberServices"/> a stop waits for. Every wait is limited, because the services may
-/// be unrelated. Pure.
+/// Decides whether a stop must wait for another member of the same database cluster (<see cref="MemberServices"/>) to
+/// recover. Every wait has a timeout, because the services may in fact be unrelated. Pure.
 /// </summary>
 internal static class MemberOutages
 {
-    /// <summary>Since the last sign of a member's recovery, or since a drain began.</summary>
+    /// <summary>The timeout, counted from a member's last progress towards recovery, or from a drain's start.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromMinutes(10);
 
-    /// <param name="task">of another member, which is to stop</param>
+    /// <param name="task">the task that is to stop; it belongs to another member</param>
     /// <param name="serves">whether a task is ready, and is not stopped by the same decision</param>
     public static bool IsAwaited(
         StateSnapshot state, Service member, ServiceTask task, Func<ServiceTask, bool> serves, DateTimeOffset now)
     {
         var tasks = state.TasksOf(member.Id).Values.ToArray();
-        var wanted = Array.FindAll(tasks, one => one.Desired <= TaskState.Complete);
-        var isUpdating = member.UpdateStatus is { IsUnderWay: true, From: { } from } && from != member.TemplateRevision
-            && !UpdateGate.Holds(state, member);
+        var wanted = Array.FindAll(tasks, t => t.Desired <= TaskState.Complete);
+        var isUpdating = IsReplacingTasks(state, member);
         // Without a health check, only the update's monitor period shows that the new version works.
-        if (Array.Find(wanted, one => serves(one)) is { } ready)
+        if (Array.Find(wanted, t => serves(t)) is { } ready)
             return isUpdating && ready.Revision == member.TemplateRevision;
         var worked = Array.FindAll(tasks, HasWorked);
-        if (worked.Length == 0 || Array.Exists(wanted, one => IsHopeless(state, one, tasks)))
+        if (worked.Length == 0 || Array.Exists(wanted, t => CannotRecover(state, t, tasks)))
             return false;
         if (isUpdating && StartGate.ReasonToWait(state, member) is not null)
-            return false; // it may be waiting for the service that is to stop
-        var drain = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
-        if (drain is not null && worked.MaxBy(one => one.Meta.CreatedAt)!.NodeId == task.NodeId)
-            return false; // it returns only after the drain
-        if (Array.Exists(wanted, one => one.Suspension is not null))
-            return true; // the hold's operation limits this wait
-        var lastWorked = worked.Max(one => LastChangeOf(state, one));
-        // A start that follows an unsuccessful one is no sign of recovery.
-        var latest = wanted
-            .Where(one => one.Status.State.HoldsResources() && !(one.Restart?.Attempts.LastOrDefault() > lastWorked))
-            .Select(one => LastChangeOf(state, one)).Append(lastWorked).Max();
+            return false; // the member may be waiting for the service that is to stop
+        var drainStart = NodeFitness.IsDrained(state, task) ? task.Eviction?.At ?? now : (DateTimeOffset?)null;
+        if (drainStart is not null && worked.MaxBy(t => t.Meta.CreatedAt)!.NodeId == task.NodeId)
+            return false; // the member returns only after the drain
+        if (Array.Exists(wanted, t => t.Suspension is not null))
+            return true; // the backup, restore or move that suspended the task limits this wait
+        var lastProgress = LastProgressOf(state, worked, wanted);
         var deadline = ServiceOptions.UpdateDeadline.Of(member.Spec);
-        var patience = isUpdating && deadline > Patience ? deadline : Patience;
-        return now < latest + patience || now < drain + Patience;
+        var timeout = isUpdating && deadline > Patience ? deadline : Patience;
+        return now < lastProgress + timeout || now < drainStart + Patience;
     }
 
-    /// <summary>The same change would probably break this service too, and with it the quorum.</summary>
+    /// <summary>An update that broke another member would probably break this one too, and so the quorum.</summary>
     /// <param name="since">when the service's own update began</param>
     /// <returns>a member that worked until its update failed; null if there is none</returns>
     public static Service? BrokenByUpdate(StateSnapshot state, Service service, DateTimeOffset since) =>
@@ -57,8 +52,21 @@ internal static class MemberOutages
     /// <param name="slot">all tasks of its slot</param>
     public static bool IsLastToHaveWorked(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slot) =>
         state.Service(task.ServiceId) is { } service && MemberServices.IsCandidate(state, service)
-        && slot.Where(HasWorked).MaxBy(one => one.Meta.CreatedAt)?.Id == task.Id
+        && slot.Where(HasWorked).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
         && !MemberServices.OthersOf(state, service).IsEmpty;
+
+    private static bool IsReplacingTasks(StateSnapshot state, Service member) =>
+        member.UpdateStatus is { IsUnderWay: true, From: { } from } && from != member.TemplateRevision
+        && !UpdateGate.Holds(state, member);
+
+    /// <summary>A start that follows an unsuccessful one does not count as progress.</summary>
+    private static DateTimeOffset LastProgressOf(StateSnapshot state, ServiceTask[] worked, ServiceTask[] wanted)
+    {
+        var lastWorked = worked.Max(task => LastChangeOf(state, task));
+        return wanted
+            .Where(task => task.Status.State.HoldsResources() && !(task.Restart?.Attempts.LastOrDefault() > lastWorked))
+            .Select(task => LastChangeOf(state, task)).Append(lastWorked).Max();
+    }
 
     /// <summary>A running replacement proves nothing: without a health check, it serves between its crashes.</summary>
     private static bool HasLostTask(IEnumerable<ServiceTask> tasks, DateTimeOffset since) =>
@@ -67,17 +75,17 @@ internal static class MemberOutages
     private static bool HasFailedUpdate(Service member) =>
         member.UpdateStatus is { State: UpdateState.Paused, HasFailed: true } || Revisions.WasRolledBack(member);
 
-    /// <summary>It was ready, and did not crash soon afterwards.</summary>
+    /// <summary>The task was ready, and did not crash soon afterwards.</summary>
     private static bool HasWorked(ServiceTask task) => task.RunningSince is { } since
         && (task.Status.State is not (TaskState.Failed or TaskState.Complete) || !TaskEnds.Counts(task)
             || task.Meta.UpdatedAt - since >= Defaults.StableRun);
 
-    /// <summary>The counts of failures outlast a recovery, so they matter only if the latest run has crashed.</summary>
-    private static bool IsHopeless(StateSnapshot state, ServiceTask wanted, ServiceTask[] tasks)
+    /// <summary>Failure counts outlast a recovery, so they matter only if the latest run has crashed.</summary>
+    private static bool CannotRecover(StateSnapshot state, ServiceTask wanted, ServiceTask[] tasks)
     {
         if (Restarts.IsLast(state, wanted) || wanted.Status is { IsRestarting: true, Restarts: >= Restarts.CrashLoop })
             return true;
-        var latest = tasks.Where(one => HasWorked(one) || TaskEnds.Counts(one)).MaxBy(one => one.Meta.CreatedAt);
+        var latest = tasks.Where(t => HasWorked(t) || TaskEnds.Counts(t)).MaxBy(t => t.Meta.CreatedAt);
         return wanted.Restart?.Failures >= Restarts.CrashLoop && latest is not null && !HasWorked(latest);
     }
 

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Keeps tasks off the nodes of a version that has no proxy. Pure.</summary>
+/// <summary>Keeps tasks off nodes whose swarmnet version has no HTTP proxy. Pure.</summary>
 internal static class GatewayNeeds
 {
     /// <summary>
@@ -11,14 +11,17 @@ internal static class GatewayNeeds
     /// mesh.
     /// </summary>
     /// <param name="current">the service's current spec</param>
-    /// <param name="networks">of the task</param>
-    public static AgentAbilities Of(StateSnapshot state, ServiceSpec current, ImmutableArray<SwarmNetwork> networks) =>
-        !networks.IsEmpty && state.Level >= Formats.Gateway && state.Nodes.Values.Any(LacksProxy)
-        && (GatewayOptions.Domains.IsSet(current) || state.Unscoped.Services.Values.Any(
-            service => HttpOptions.Ports.IsSet(service.Spec) && service.VirtualAddresses.Any(
-                address => networks.Any(network => network.Id == address.Network && !network.Spec.Ingress))))
-            ? AgentAbilities.Gateway
-            : AgentAbilities.None;
+    /// <param name="networks">the task's networks</param>
+    public static AgentAbilities Of(StateSnapshot state, ServiceSpec current, ImmutableArray<SwarmNetwork> networks)
+    {
+        if (networks.IsEmpty || state.Level < Formats.Gateway || !state.Nodes.Values.Any(LacksProxy))
+            return AgentAbilities.None;
+        var needsProxy = GatewayOptions.Domains.IsSet(current) || state.Unscoped.Services.Values.Any(IsMeshPeer);
+        return needsProxy ? AgentAbilities.Gateway : AgentAbilities.None;
+
+        bool IsMeshPeer(Service service) => HttpOptions.Ports.IsSet(service.Spec) && service.VirtualAddresses.Any(
+            address => networks.Any(network => network.Id == address.Network && !network.Spec.Ingress));
+    }
 
     private static bool LacksProxy(Node node) => !node.Description.Abilities.HasFlag(AgentAbilities.Gateway);
 }

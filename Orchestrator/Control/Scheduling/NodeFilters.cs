@@ -20,7 +20,7 @@ internal enum FilterScope
     /// <summary>The node's free capacity: can change from pass to fail during a run, but not back.</summary>
     Room,
 
-    /// <summary>The group's own tasks too.</summary>
+    /// <summary>Also depends on where the tasks of the group are placed.</summary>
     Group,
 
     /// <summary>The one task that is being placed.</summary>
@@ -253,12 +253,16 @@ internal static class NodeFilters
         return true;
     }
 
-    private static bool SupportsNetworks(SpecialNodes group, Candidate candidate) =>
-        !group.Request.NamesNetworks || (group.Request.Networks.IsEmpty
-            ? candidate.Node.Description.Networking is not null
-            : candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 }
-                && (candidate.Node.Description.Networking.SupportsExtraSubnets
-                    || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty)));
+    private static bool SupportsNetworks(SpecialNodes group, Candidate candidate)
+    {
+        if (!group.Request.NamesNetworks)
+            return true;
+        if (group.Request.Networks.IsEmpty)
+            return candidate.Node.Description.Networking is not null;
+        return candidate.Node is { Number: > 0, Description.Networking.Error.Length: 0 }
+            && (candidate.Node.Description.Networking.SupportsExtraSubnets
+                || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty));
+    }
 
     private static bool SupportsPullPolicy(SpecialNodes group, Candidate candidate) =>
         Can(AgentAbilities.PullPolicies, group, candidate);
@@ -270,29 +274,45 @@ internal static class NodeFilters
         Can(AgentAbilities.Conditions, group, candidate)
         || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
 
-    private static string? MissingFeature(SpecialNodes group, Candidate candidate) =>
-        !Can(AgentAbilities.Pods, group, candidate) && PodFeatures.FirstOf(group.Request.Spec.Template) is { } feature
-            ? feature
-        : !Can(AgentAbilities.Pods, group, candidate) && group.Request.HasPodFieldsInFiles ? PodFeatures.TemplateFields
-        : !Can(AgentAbilities.Pods, group, candidate)
-            && ContainerUser.HasOnlyGroup(group.Request.Spec.Template.Container.User) ? "a group without a user"
-        : candidate.Node.Description is { Runtime: NodeDescription.ProcessRuntime } node
-            && !node.Abilities.HasFlag(AgentAbilities.Volumes) && group.Request.Spec.Template.HasMounts()
-            ? "mounts for process tasks"
-        : !Can(AgentAbilities.ProbesAndFencing, group, candidate) ? "probes and exclusive tasks"
-        : !Can(AgentAbilities.NoNewPrivileges, group, candidate) ? "no-new-privileges"
-        : !Can(AgentAbilities.Gateway, group, candidate) ? "domains, the mesh and network policies"
-        : !Can(AgentAbilities.ServiceNames, group, candidate) ? "service names"
-        : group.Request.Needs.HasFlag(AgentAbilities.ServiceNames) && !Can(AgentAbilities.DataSafety, group, candidate)
-            ? "service names for single replicas"
-        : !Can(AgentAbilities.SecretDrivers, group, candidate) ? "secrets with a driver"
-        : !Can(AgentAbilities.RoleProbes, group, candidate) ? "role probes and primary.SERVICE"
-        : !Can(AgentAbilities.OneOffs, group, candidate) ? OneOffLabels.Feature
-        : !Can(Uploads.Ability, group, candidate) && group.Request.Spec.Template.HasUploads() ? Uploads.Feature
-        : OptionRules.LabelRequiring( // pull policies have a filter of their own
-            group.Request.Needs & ~candidate.Node.Description.Abilities & ~AgentAbilities.PullPolicies,
-            group.Request.Spec);
+    /// <returns>the first feature that the tasks need and the node's version lacks; null if there is none</returns>
+    private static string? MissingFeature(SpecialNodes group, Candidate candidate)
+    {
+        var (request, node) = (group.Request, candidate.Node.Description);
+        if (Lacks(AgentAbilities.Pods) && PodFeatureOf(request) is { } podFeature)
+            return podFeature;
+        if (node.Runtime == NodeDescription.ProcessRuntime && !node.Abilities.HasFlag(AgentAbilities.Volumes)
+            && request.Spec.Template.HasMounts())
+            return "mounts for process tasks";
+        return request.Needs switch
+        {
+            _ when Lacks(AgentAbilities.ProbesAndFencing) => "probes and exclusive tasks",
+            _ when Lacks(AgentAbilities.NoNewPrivileges) => "no-new-privileges",
+            _ when Lacks(AgentAbilities.Gateway) => "domains, the mesh and network policies",
+            _ when Lacks(AgentAbilities.ServiceNames) => "service names",
+            _ when request.Needs.HasFlag(AgentAbilities.ServiceNames) && Lacks(AgentAbilities.DataSafety) =>
+                "service names for single replicas",
+            _ when Lacks(AgentAbilities.SecretDrivers) => "secrets with a driver",
+            _ when Lacks(AgentAbilities.RoleProbes) => "role probes and primary.SERVICE",
+            _ when Lacks(AgentAbilities.OneOffs) => OneOffLabels.Feature,
+            _ when Lacks(Uploads.Ability) && request.Spec.Template.HasUploads() => Uploads.Feature,
+            // Pull policies have their own filter.
+            _ => OptionRules.LabelRequiring(
+                request.Needs & ~node.Abilities & ~AgentAbilities.PullPolicies, request.Spec),
+        };
 
+        bool Lacks(AgentAbilities ability) => !Can(ability, group, candidate);
+    }
+
+    private static string? PodFeatureOf(SchedulingRequest request)
+    {
+        if (PodFeatures.FirstOf(request.Spec.Template) is { } feature)
+            return feature;
+        if (request.HasPodFieldsInFiles)
+            return PodFeatures.TemplateFields;
+        return ContainerUser.HasOnlyGroup(request.Spec.Template.Container.User) ? "a group without a user" : null;
+    }
+
+    /// <summary>The node has the ability, or the tasks do not need it.</summary>
     private static bool Can(AgentAbilities ability, SpecialNodes group, Candidate candidate) =>
         (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;
 

@@ -53,7 +53,7 @@ internal sealed class NodePool
 
     public bool Holds(Candidate candidate) => _positions[candidate.Index] != RankedNodes.Nowhere;
 
-    /// <summary>Null when the node never fits.</summary>
+    /// <summary>Null if the node fails the fixed filters.</summary>
     public PlacementBranch? LeafOf(Candidate candidate) => _leaves[candidate.Index];
 
     /// <summary>The branches that the node is in, from the root to the leaf.</summary>
@@ -69,20 +69,20 @@ internal sealed class NodePool
     public void CatchUp(SpecialNodes group)
     {
         if (_request.Demand is not null && _table.Journal.Count - _seen > _table.Count)
-            RevalueAll(group);
+            ReevaluateAll(group);
         else if (_request.Demand is not null)
-            FollowLoads();
+            ApplyLoadChanges();
         for (; _seen < _table.Journal.Count; _seen++)
         {
             var node = _table.Journal[_seen];
             if (node < 0)
                 Replace(group, _table[~node]);
             else if (_leaves[node] is not null)
-                Revalue(group, _table[node]);
+                Reevaluate(group, _table[node]);
         }
     }
 
-    /// <summary>Removes the leaf's best node until the next group.</summary>
+    /// <summary>Parks the leaf's best node: takes it out of the heap until the next group.</summary>
     public void ParkTop(PlacementBranch leaf)
     {
         _parked.Add(leaf.Nodes.Top);
@@ -99,7 +99,7 @@ internal sealed class NodePool
     }
 
     /// <summary>A changed load moves a node within its heap, but never in or out.</summary>
-    private void FollowLoads()
+    private void ApplyLoadChanges()
     {
         var loads = _table.Loads;
         if (_epoch != loads.Epoch || loads.Changes.Count - _seenLoads > _table.Count)
@@ -118,14 +118,17 @@ internal sealed class NodePool
     }
 
     /// <summary>For a pool that was not used while the journal grew longer than the table.</summary>
-    private void RevalueAll(SpecialNodes group)
+    private void ReevaluateAll(SpecialNodes group)
     {
         for (; _seen < _table.Journal.Count; _seen++)
-            if (_table.Journal[_seen] is var node and < 0)
+        {
+            var node = _table.Journal[_seen];
+            if (node < 0)
                 Replace(group, _table[~node]);
+        }
         foreach (var candidate in _table.All)
             if (_leaves[candidate.Index] is not null)
-                Revalue(group, candidate);
+                Reevaluate(group, candidate);
         (_epoch, _seenLoads) = (_table.Loads.Epoch, _table.Loads.Changes.Count);
     }
 
@@ -136,19 +139,19 @@ internal sealed class NodePool
             _leaves[candidate.Index]!.Nodes.Remove(candidate.Index);
         _leaves[candidate.Index] = NodeFilters.Fixed.PassAll(group, candidate) ? LeafFor(candidate) : null;
         if (_leaves[candidate.Index] is not null)
-            Revalue(group, candidate);
+            Reevaluate(group, candidate);
     }
 
-    private void Revalue(SpecialNodes group, Candidate candidate)
+    private void Reevaluate(SpecialNodes group, Candidate candidate)
     {
         var nodes = _leaves[candidate.Index]!.Nodes;
-        var isIn = _positions[candidate.Index] != RankedNodes.Nowhere;
+        var isInHeap = _positions[candidate.Index] != RankedNodes.Nowhere;
         if (!NodeFilters.Room.PassAll(group, candidate))
         {
-            if (isIn)
+            if (isInHeap)
                 nodes.Remove(candidate.Index);
         }
-        else if (isIn)
+        else if (isInHeap)
             nodes.Update(candidate.Index, NodeRank.Of(_request, candidate));
         else
             nodes.Push(candidate.Index, NodeRank.Of(_request, candidate));

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Scheduling;
 /// <param name="Grant">the node's units, ports and shared tasks granted to it; null if it needs none</param>
 public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null)
 {
-    /// <summary>An address on each of its networks.</summary>
+    /// <summary>The task's address on each of its networks.</summary>
     public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
     /// <summary>The task's local volumes, as they are to be stored with the placement.</summary>
@@ -20,7 +20,7 @@ public sealed record Placed(ServiceTask Task, Node Node, TaskGrant? Grant = null
 /// <summary>A task that fits nowhere, and why.</summary>
 public sealed record Refused(ServiceTask Task, string Reason)
 {
-    /// <summary>To be stored on the task, replacing any that it has.</summary>
+    /// <summary>The node whose capacity is set aside for the task. Replaces the task's stored nomination.</summary>
     public Nomination? Nomination { get; init; }
 }
 
@@ -38,6 +38,10 @@ public sealed record SchedulingDecision(ImmutableArray<Placed> Placed, Immutable
 /// Assigns pending tasks to nodes. The same state, time and seed give the same decision. The data kept between
 /// decisions is only a cache, except that it avoids recently used addresses. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// A decision groups the pending tasks by service revision, and places the groups in order of priority. For a group
+/// that does not fit, it records the events that could help, and skips the group until one of them occurs.
+/// </remarks>
 public sealed class Scheduler
 {
     private readonly TaskAddresses _addresses = new();
@@ -56,7 +60,7 @@ public sealed class Scheduler
 
     /// <param name="now">the end of the window for recent task failures</param>
     /// <param name="seed">for the random strategy</param>
-    /// <param name="happened">the events since the last decision; tasks that await others are not retried</param>
+    /// <param name="happened">the events since the last decision; tasks that await other events are skipped</param>
     public SchedulingDecision Decide(
         StateSnapshot state, DateTimeOffset now, ulong seed, WakeEvents happened = WakeEvents.All,
         UsageSnapshot? usage = null)
@@ -70,25 +74,28 @@ public sealed class Scheduler
         {
             StackDelay = StackDelay,
         };
-        var former = _waiting;
+        var previous = _waiting;
         _waiting = [];
-        // Forming a group is expensive, and only the queues need those that keep waiting.
         var hasQueues = QueueShares.AreEnabled(state);
-        var groups = GroupsOf(tasks, state, skip: range => !hasQueues && Waits(range, happened));
-        var queues = hasQueues ? new QueueRun(state, run, tasks, groups, _waiting) : null;
-        if (hasQueues) // each decision repeats the claims
-            groups.RemoveAll(group => Waits(group.From..group.To, happened | WakeEvents.Queues));
-        PackLargestFirst(groups, _table);
-        if (queues is not null)
+        // Forming a group is expensive, and only fair-share queues need the groups that stay pending.
+        var groups = GroupsOf(tasks, state, skip: range => !hasQueues && CanSkip(range, happened));
+        if (hasQueues)
+        {
+            var queues = new QueueRun(state, run, tasks, groups, _waiting);
+            // Groups that await queue events are always retried: each decision must reserve their capacity again.
+            groups.RemoveAll(group => CanSkip(group.From..group.To, happened | WakeEvents.Queues));
+            PackLargestFirst(groups, _table);
             queues.Place(groups);
+        }
         else
-            foreach (var group in groups)
-                if (run.Place(tasks, group) is var wakes and not WakeEvents.None)
-                    _waiting[group.Key] = wakes;
+        {
+            PackLargestFirst(groups, _table);
+            PlaceInOrder(run, tasks, groups);
+        }
         Awaited = _waiting.Values.Aggregate(WakeEvents.None, (all, wakes) => all | wakes);
         return run.ToDecision(tasks);
 
-        bool Waits(Range range, WakeEvents events) => StaysPending(tasks.AsSpan(range), state, former, events);
+        bool CanSkip(Range range, WakeEvents events) => StaysPending(tasks.AsSpan(range), state, previous, events);
     }
 
     /// <summary>Forces a retry of a changed service at the next decision.</summary>
@@ -101,15 +108,26 @@ public sealed class Scheduler
         return revisions.Length > 0;
     }
 
+    private void PlaceInOrder(SchedulingRun run, ServiceTask[] tasks, List<TaskGroup> groups)
+    {
+        foreach (var group in groups)
+        {
+            var wakes = run.Place(tasks, group);
+            if (wakes != WakeEvents.None)
+                _waiting[group.Key] = wakes;
+        }
+    }
+
     /// <summary>
-    /// True if no awaited event occurred and all the group's tasks have a stored reason. A group that may preempt is
-    /// always retried, because each decision must renew its claim on the freed capacity.
+    /// True if no awaited event occurred and all the group's tasks have a stored reason; the group then keeps waiting.
+    /// A group that may preempt is always retried, because each decision must reserve the freed capacity again.
     /// </summary>
     private bool StaysPending(ReadOnlySpan<ServiceTask> group, StateSnapshot state,
-        Dictionary<(ServiceId Service, ulong Revision), WakeEvents> former, WakeEvents happened)
+        Dictionary<(ServiceId Service, ulong Revision), WakeEvents> previous, WakeEvents happened)
     {
         var key = (group[0].ServiceId, group[0].Revision);
-        if (!former.TryGetValue(key, out var wakes) || (wakes & happened) != 0 || Priority.Of(state, group[0]).MayEvict)
+        if (!previous.TryGetValue(key, out var wakes) || (wakes & happened) != 0
+            || Priority.Of(state, group[0]).MayEvict)
             return false;
         foreach (var task in group)
             if (task.Status.Error.Length == 0)
@@ -127,30 +145,33 @@ public sealed class Scheduler
         for (var at = 0; at < tasks.Length; at = EndOf(tasks, at, HaveSameService))
             services++;
         var groups = new List<TaskGroup>(services);
-        for (int start = 0, end; start < tasks.Length; start = end)
+        for (int start = 0, end; start < tasks.Length; start = end) // each service
         {
             end = EndOf(tasks, start, HaveSameService);
             if (end - start > 1)
                 Array.Sort(tasks, start, end - start, BySlot);
-            for (int from = start, to; from < end; from = to)
+            for (int from = start, to; from < end; from = to) // each revision
             {
                 to = EndOf(tasks, from, static (a, b) => a.ServiceId == b.ServiceId && a.Revision == b.Revision);
-                if (skip(from..to))
-                    continue;
-                var first = tasks[from];
-                var request = new SchedulingRequest(first.ServiceId, first.Revision, state.SpecOf(first), state);
-                // An update's new task gets what its old task frees, before others of the same priority.
-                var isUpdate = first.Restart is { } restart && state.Task(restart.Replaces) is { NodeId: not null } old
-                    && old.Revision != first.Revision;
-                groups.Add(new TaskGroup(request, isUpdate ? 0 : first.Meta.CreatedAt.UtcTicks, from, to)
-                {
-                    Priority = Priority.Of(state, first),
-                    IsWholeService = state.TasksOf(first.ServiceId).Count == to - from,
-                });
+                if (!skip(from..to))
+                    groups.Add(CreateGroup(tasks[from], from, to, state));
             }
         }
         groups.Sort();
         return groups;
+    }
+
+    private static TaskGroup CreateGroup(ServiceTask first, int from, int to, StateSnapshot state)
+    {
+        var request = new SchedulingRequest(first.ServiceId, first.Revision, state.SpecOf(first), state);
+        // An update's new task sorts first within its priority, so that it gets the capacity that the old task frees.
+        var isUpdate = first.Restart is { } restart && state.Task(restart.Replaces) is { NodeId: not null } old
+            && old.Revision != first.Revision;
+        return new TaskGroup(request, isUpdate ? 0 : first.Meta.CreatedAt.UtcTicks, from, to)
+        {
+            Priority = Priority.Of(state, first),
+            IsWholeService = state.TasksOf(first.ServiceId).Count == to - from,
+        };
     }
 
     /// <summary>
@@ -178,10 +199,11 @@ public sealed class Scheduler
 
     private static bool HaveSameService(ServiceTask a, ServiceTask b) => a.ServiceId == b.ServiceId;
 
-    private static int EndOf(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> areAlike)
+    /// <summary>The index after the last consecutive task that matches the one at the start index.</summary>
+    private static int EndOf(ServiceTask[] tasks, int start, Func<ServiceTask, ServiceTask, bool> matches)
     {
         var end = start + 1;
-        while (end < tasks.Length && areAlike(tasks[start], tasks[end]))
+        while (end < tasks.Length && matches(tasks[start], tasks[end]))
             end++;
         return end;
     }

@@ -33,17 +33,7 @@ internal sealed class SchedulingRequest
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.HavePodFields(state, spec.Template);
-        Needs = OptionRules.RequiredAbilities(spec, current)
-            | (spec.Namespace.Length > 0 || Networks.Any(static one => !one.SharedWith.IsEmpty)
-                ? AgentAbilities.Teams : 0)
-            | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
-            | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
-            | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
-            | (spec.Template.HasUploads() ? Uploads.Ability : 0)
-            | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentAbilities.OneOffs : 0)
-            | (DriverSecrets.Of(state, spec.Template).Any() ? AgentAbilities.SecretDrivers : 0)
-            | (spec.Template.AnyContainer(static one => one.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
-            | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);
+        Needs = OptionRules.RequiredAbilities(spec, current) | AbilitiesFor(spec, state);
         Restrictions = spec.Restrictions | current.Restrictions;
         Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
         Needs |= GatewayNeeds.Of(state, current, Networks);
@@ -160,20 +150,41 @@ internal sealed class SchedulingRequest
             var placement = Spec.Template.Placement;
             var hasMounts = Spec.Template.HasMounts();
             var isPushed = Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image));
-            var hasGrown = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
-            var isPlain = Constraints.IsEmpty && Wishes.IsEmpty && placement is null or { Spread.IsEmpty: true };
-            isPlain = isPlain && Platforms.IsEmpty && Plugins.IsEmpty && Generic.IsEmpty && !NamesNetworks
-                && Needs == AgentAbilities.None && Restrictions == HostRestrictions.None && !hasMounts && !isPushed;
-            var rest = isPlain ? "" : Joined(
-                Constraints.Select(constraint => constraint?.Text ?? ""), Wishes.Select(soft => soft.Text),
+            var hasExtraSubnets = Networks.Any(static network => !network.ExtraSubnets.IsEmpty);
+            var hasRules = !Constraints.IsEmpty || !Wishes.IsEmpty || placement is { Spread.IsEmpty: false };
+            var needsHostSetup = !Platforms.IsEmpty || !Plugins.IsEmpty || !Generic.IsEmpty || NamesNetworks;
+            var needsFeatures = Needs != AgentAbilities.None || Restrictions != HostRestrictions.None;
+            var isUnconstrained = !hasRules && !needsHostSetup && !needsFeatures && !hasMounts && !isPushed;
+            var rest = isUnconstrained ? "" : Joined(
+                Constraints.Select(constraint => constraint?.Text ?? ""),
+                Wishes.Select(soft => soft.Text),
                 placement?.Spread ?? [], Platforms.Select(platform => $"{platform.Os}/{platform.Architecture}"),
                 Plugins,
                 Generic.Select(resource => $"{resource.Kind}={resource.Count}"),
-                Networks.IsEmpty ? NamesNetworks ? ["own"] : [] : ["overlay"],
-                [$"{(int)Needs}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasGrown}"]);
+                NetworkKind(),
+                [$"{(int)Needs}/{(int)Restrictions}/{hasMounts}/{isPushed}/{hasExtraSubnets}"]);
             return new PoolKey(Strategy, NanoCpus, MemoryBytes, Demand?.Class ?? 0, rest);
         }
     }
+
+    private IEnumerable<string> NetworkKind()
+    {
+        if (!Networks.IsEmpty)
+            return ["overlay"];
+        return NamesNetworks ? ["own"] : [];
+    }
+
+    /// <summary>One line per agent feature that the spec uses.</summary>
+    private AgentAbilities AbilitiesFor(ServiceSpec spec, StateSnapshot state) =>
+        (spec.Namespace.Length > 0 || Networks.Any(static net => !net.SharedWith.IsEmpty) ? AgentAbilities.Teams : 0)
+        | (PodFeatures.FirstOf(spec.Template) is null && !HasPodFieldsInFiles ? 0 : AgentAbilities.Pods)
+        | (ContainerUser.HasOnlyGroup(spec.Template.Container.User) ? AgentAbilities.Pods : 0)
+        | (spec.Template.NamesFiles() ? AgentAbilities.TaskFiles : 0)
+        | (spec.Template.HasUploads() ? Uploads.Ability : 0)
+        | (spec.Labels.ContainsKey(OneOffLabels.Source) ? AgentAbilities.OneOffs : 0)
+        | (DriverSecrets.Of(state, spec.Template).Any() ? AgentAbilities.SecretDrivers : 0)
+        | (spec.Template.AnyContainer(static member => member.NoNewPrivileges) ? AgentAbilities.NoNewPrivileges : 0)
+        | (spec.Template.AnyContainer(TemplateExpander.HasConditions) ? AgentAbilities.Conditions : 0);
 
     /// <summary>An unambiguous encoding of a list of lists.</summary>
     private static string Joined(params ReadOnlySpan<IEnumerable<string>> lists)

@@ -34,7 +34,7 @@ internal sealed class SchedulingRun(
 
     public Preemptions Preemptions => _preemptions;
 
-    /// <summary>Once set, it collects the tasks that fit nowhere, and the caller decides about preemption.</summary>
+    /// <summary>If set, collects the tasks that fit nowhere, and the caller decides about preemption.</summary>
     public List<BlockedTasks>? Blocked { get; set; }
 
     public bool IsPlaced(int at) => _nodes[at] is not null;
@@ -45,14 +45,14 @@ internal sealed class SchedulingRun(
 
     public void Nominate(TaskId task, Nomination nomination) => _nominations[task] = nomination;
 
-    public void WakeAt(DateTimeOffset moment) => _wakeAt = _wakeAt < moment ? _wakeAt : moment;
+    public void WakeAt(DateTimeOffset time) => _wakeAt = _wakeAt < time ? _wakeAt : time;
 
-    /// <summary>Schedules another decision if the time is still in the future.</summary>
-    public bool IsDue(DateTimeOffset moment)
+    /// <summary>Whether the time has passed. If not, schedules another decision for it.</summary>
+    public bool IsDue(DateTimeOffset time)
     {
-        if (moment > now)
-            WakeAt(moment);
-        return moment <= now;
+        if (time > now)
+            WakeAt(time);
+        return time <= now;
     }
 
     /// <summary>Places tasks of one service revision. If one does not fit, the remaining ones do not either.</summary>
@@ -107,7 +107,7 @@ internal sealed class SchedulingRun(
         if (Volumes.HasNewVolume(tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
             return WakeEvents.None;
         var wakes = WakeEvents.None;
-        var free = Enumerable.Range(batch.From, batch.To - batch.From).Where(at => !DecideByData(at)).ToList();
+        var free = Enumerable.Range(batch.From, batch.To - batch.From).Where(at => !Decide(at)).ToList();
         if (free.Count == 0)
             return wakes;
         var place = PlacementOf(group, batch);
@@ -125,40 +125,46 @@ internal sealed class SchedulingRun(
             wakes |= reason.Wakes | WakeEvents.Volumes;
             Block(tasks, [.. refused], batch.Priority, group, reason.Text);
         }
-        bound.ForEach(at => DecideByData(at));
+        bound.ForEach(at => Decide(at));
         return wakes;
 
-        // Places or refuses the task; false if it may go to any node.
-        bool DecideByData(int at)
-        {
-            var data = group.Data = Volumes.Locate(tasks[at]);
-            var nodes = data.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
-            if (nodes.Where(node => Takes(node, tasks[at], group)).MinBy(group.RankOf) is { } best)
-            {
-                _table.Journal.Add(best.Index);
-                group.Place(best);
-                Record(tasks, at, best, group, needed);
-            }
-            else if (!data.Required.IsEmpty)
-            {
-                var reason = data.Refusal(group, _table);
-                wakes |= reason.Wakes;
-                if (nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only)
-                    Block(tasks, [at], batch.Priority, group, reason.Text, only);
-                else
-                    _refused.Add(at, reason.Text);
-            }
-            else if (nodes.FirstOrDefault(node => IsFreeSoon(node, tasks[at], group)) is { } last)
-            {
-                wakes = WakeEvents.All;
-                _refused.Add(at, RefusalReason.OnItsNode(group, last).Text);
-            }
-            group.Data = DataLocation.Anywhere;
-            return _nodes[at] is not null || _refused.ContainsKey(at);
-        }
+        bool Decide(int at) => DecideByData(tasks, at, batch.Priority, group, needed, ref wakes);
     }
 
-    private bool Takes(Candidate node, ServiceTask task, SpecialNodes group) =>
+    /// <summary>Places the task on a node that has its data, or keeps it pending for such a node.</summary>
+    /// <returns>false if the task may go to any node</returns>
+    private bool DecideByData(
+        ServiceTask[] tasks, int at, Priority priority, SpecialNodes group, IReadOnlySet<ServiceId>? needed,
+        ref WakeEvents wakes)
+    {
+        var data = group.Data = Volumes.Locate(tasks[at]);
+        var nodes = data.Nodes.Select(id => _table.Find(id.Value)).OfType<Candidate>().ToArray();
+        if (nodes.Where(node => Accepts(node, tasks[at], group)).MinBy(group.RankOf) is { } best)
+        {
+            _table.Journal.Add(best.Index);
+            group.Place(best);
+            Record(tasks, at, best, group, needed);
+        }
+        else if (!data.Required.IsEmpty)
+        {
+            var reason = data.Refusal(group, _table);
+            wakes |= reason.Wakes;
+            if (nodes.FirstOrDefault(node => data.MissingOn(node.Node.Id) is null) is { } only)
+                Block(tasks, [at], priority, group, reason.Text, only);
+            else
+                _refused.Add(at, reason.Text);
+        }
+        else if (nodes.FirstOrDefault(node => IsFreeSoon(node, tasks[at], group)) is { } last)
+        {
+            wakes = WakeEvents.All;
+            _refused.Add(at, RefusalReason.OnItsNode(group, last).Text);
+        }
+        group.Data = DataLocation.Anywhere;
+        return _nodes[at] is not null || _refused.ContainsKey(at);
+    }
+
+    /// <summary>The node passes all filters. A task that may return to its volume's node skips two of them.</summary>
+    private bool Accepts(Candidate node, ServiceTask task, SpecialNodes group) =>
         NodeFilters.All.FirstRefusal(group, node) is not { } refusal
         || (IsWaivedOnReturn(refusal) && VolumeDrains.MayReturn(state, node.Node, task)
             && NodeFilters.All.RemoveAll(IsWaivedOnReturn).PassAll(group, node));
@@ -168,11 +174,15 @@ internal sealed class SchedulingRun(
     /// <summary>
     /// Whether to wait for the slot's last node: it has only missed a heartbeat, or the task's predecessor blocks it.
     /// </summary>
-    private bool IsFreeSoon(Candidate node, ServiceTask task, SpecialNodes group) =>
-        Volumes.LastRunOf(task)?.Eviction is null && Volumes.LastNodeOf(task) == node.Node.Id
-        && (node.Node.Status.State == NodeState.Unknown
-            || (Volumes.HasPredecessorOn(node.Node.Id, task) && NodeFilters.Fixed.PassAll(group, node)
-                && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst));
+    private bool IsFreeSoon(Candidate node, ServiceTask task, SpecialNodes group)
+    {
+        if (Volumes.LastRunOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
+            return false;
+        if (node.Node.Status.State == NodeState.Unknown)
+            return true;
+        return Volumes.HasPredecessorOn(node.Node.Id, task) && NodeFilters.Fixed.PassAll(group, node)
+            && state.Service(task.ServiceId)?.Spec.Update?.Order != UpdateOrder.StartFirst;
+    }
 
     private bool WaitsForStack(ServiceSpec spec)
     {
@@ -281,7 +291,7 @@ internal sealed class SchedulingRun(
         };
     }
 
-    /// <summary>The group's per-node state, including this run's placements and claims.</summary>
+    /// <summary>The group's per-node state, including this run's placements and the capacity kept for it.</summary>
     public SpecialNodes StandingOf(SchedulingRequest request)
     {
         var group = new SpecialNodes(request, _table, _neighbours, networks).Read(state, now);
@@ -312,6 +322,6 @@ internal sealed class SchedulingRun(
     }
 }
 
-/// <summary>Equal tasks that fit nowhere now.</summary>
+/// <summary>Identical tasks that fit nowhere now.</summary>
 /// <param name="Indexes">their positions among all waiting tasks</param>
 internal sealed record BlockedTasks(Preemptor Who, ServiceTask[] Tasks, int[] Indexes, string Reason);

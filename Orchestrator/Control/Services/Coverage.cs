@@ -16,7 +16,7 @@ internal static class Coverage
     public static void Apply(TaskPlan plan, ServiceId service, ulong run, ulong template)
     {
         var spec = plan.State.Revision(service, template)!.Spec;
-        Clear(plan, run, spec);
+        StopIneligible(plan, run, spec);
         Fill(plan, run, template, spec);
     }
 
@@ -34,8 +34,8 @@ internal static class Coverage
     }
 
     /// <summary>
-    /// Stops the running tasks on the nodes that the constraints exclude. It follows the rolling update, so that the
-    /// tasks of the new template serve first.
+    /// Stops the running tasks on the nodes that the constraints exclude. Call it after the rolling update step, so
+    /// that the tasks of the new template serve first.
     /// </summary>
     public static void StopExcluded(TaskPlan plan, Service service, UpdateProgress progress)
     {
@@ -45,20 +45,22 @@ internal static class Coverage
         if (excluded.Count == 0)
             return;
         var hasNode = HasNodeFor(state, service.Id, spec);
-        // Also when the revision to fall back to has the same mistake, so that the update is not on hold.
+        // Checked here too: if the previous revision also matches no node, the update is not on hold.
         var mayUpdate = hasNode || progress.Policy.FailureAction == FailureAction.Continue;
         // The budget counts a new task as unavailable only once it is stored.
         var isAddingTask = plan.Wanted.Any(task => state.Task(task.Id) is null && !WaitsForOldWriter(task));
-        var allowance = plan.Wanted.Except(excluded).Any(task => progress.IsMoving(task) && !WaitsForOldWriter(task))
-            ? 0
-            : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
+        var isUpdating = plan.Wanted.Except(excluded).Any(task => progress.IsMoving(task) && !WaitsForOldWriter(task));
+        var allowance =
+            isUpdating ? 0 : progress.Parallelism - plan.Tasks.Count(task => RollingUpdate.IsStopping(state, task));
         foreach (var task in excluded.OrderBy(task => task.Status.Serves).ThenBy(task => task.Status.IsPrimary))
         {
             var reason = ReasonAgainstRunning(state, task, spec)!;
             var hasBudget = AvailabilityGate.HasBudget(state, task);
             if (hasBudget && isAddingTask)
                 continue;
-            if (!PlacementFit.Allows(state.Node(task.OnlyNode!.Value)!, state.SpecOf(task)))
+            // If the task's own revision excludes the node, the node has changed. Otherwise the update excludes it.
+            var hasNodeChanged = !PlacementFit.Allows(state.Node(task.OnlyNode!.Value)!, state.SpecOf(task));
+            if (hasNodeChanged)
             {
                 if (hasNode || !hasBudget)
                     plan.TryDismiss(task, StopCause.Constraints, reason);
@@ -72,13 +74,14 @@ internal static class Coverage
             task is { IsReleased: false, Restart: null } && progress.IsSingleWriter(task);
     }
 
-    /// <summary>An update to constraints that no node meets stops no task, like that of a replicated service.</summary>
+    /// <summary>As with a replicated service, an update stops no task if no node meets the new constraints.</summary>
     /// <returns>why the update cannot proceed; null if it can</returns>
     public static string? ReasonToHoldUpdate(StateSnapshot state, Service service)
     {
-        if (service is not { Spec.Mode.Kind: ModeKind.Global, UpdateStatus: { From: { } from } status }
-            || from == service.TemplateRevision || status is { IsUnderWay: false, IsPaused: false }
-            || state.Revision(service.Id, from)?.Spec is not { } before)
+        if (service is not { Spec.Mode.Kind: ModeKind.Global, UpdateStatus: { From: { } from } status })
+            return null;
+        var isReplacingTasks = from != service.TemplateRevision && (status.IsUnderWay || status.IsPaused);
+        if (!isReplacingTasks || state.Revision(service.Id, from)?.Spec is not { } before)
             return null;
         var excluded = state.Nodes.Values.FirstOrDefault(
             node => !PlacementFit.Allows(node, service.Spec) && PlacementFit.ReasonAgainst(node, before) is null);
@@ -89,12 +92,12 @@ internal static class Coverage
 
     /// <returns>why <see cref="StopExcluded"/> has to stop the task; null for all other tasks</returns>
     public static string? ReasonAgainstRunning(StateSnapshot state, ServiceTask task, ServiceSpec spec) =>
-        task is { Run: 0, Status.State: TaskState.Running, OnlyNode: { } only }
-        && state.Node(only) is { Spec.Availability: not Availability.Drain } node
+        task is { Run: 0, Status.State: TaskState.Running, OnlyNode: { } nodeId }
+        && state.Node(nodeId) is { Spec.Availability: not Availability.Drain } node
             ? PlacementFit.ReasonAgainst(node, spec)
             : null;
 
-    /// <summary>A node that is paused or full counts if its task runs.</summary>
+    /// <summary>Whether any node suits the spec. A paused or full node counts if it runs the service's task.</summary>
     public static bool HasNodeFor(StateSnapshot state, ServiceId service, ServiceSpec spec)
     {
         var running = state.TasksOf(service).Values
@@ -104,13 +107,13 @@ internal static class Coverage
             && PlacementFit.ReasonAgainst(node, spec) is null);
     }
 
-    private static void Clear(TaskPlan plan, ulong run, ServiceSpec spec)
+    private static void StopIneligible(TaskPlan plan, ulong run, ServiceSpec spec)
     {
         foreach (var task in plan.Tasks)
         {
-            if (task.Run != run || task.OnlyNode is not { } only)
+            if (task.Run != run || task.OnlyNode is not { } nodeId)
                 continue;
-            if (plan.State.Node(only) is not { } node)
+            if (plan.State.Node(nodeId) is not { } node)
             {
                 plan.TryStop(task, StopCause.NodeLost, TaskState.Remove); // nothing else would clear its history
                 continue;

@@ -41,13 +41,14 @@ internal static class FailureCauses
             // An exit with code 0 is not counted as a failure of the slot, although the task is restarted.
             if (cause is null && task is { Status.State: < TaskState.Running, Restart: { } restart })
                 cause = state.Task(restart.Replaces);
-            if (cause is not null && (cause == task || HasFailed(state, cause)) && upToDate.Is(cause)
-                && cause.Run == (service.Job?.Newest?.Number ?? 0))
+            if (cause is null || (cause != task && !HasFailed(state, cause)))
+                continue;
+            if (upToDate.Is(cause) && cause.Run == (service.Job?.Newest?.Number ?? 0))
                 yield return cause;
         }
     }
 
-    /// <summary>These tasks may have no replacement, or one of another revision.</summary>
+    /// <summary>Failed tasks of the latest update or job run. They may have no replacement of their revision.</summary>
     private static IEnumerable<ServiceTask> OfUpdateOrRun(StateSnapshot state, Service service)
     {
         var failed = state.TasksOf(service.Id).Values.Where(task => HasFailed(state, task));
@@ -71,5 +72,5 @@ internal static class FailureCauses
         StartGate.ReasonToWait(state, service) is null
             ? UpdateGate.Awaited(state, service)
             : ServiceOptions.DependsOn.Of(service.Spec)
-                .Select(after => state.In(service.Namespace).ResolveService(after.Service)).OfType<Service>();
+                .Select(dependency => state.In(service.Namespace).ResolveService(dependency.Service)).OfType<Service>();
 }

@@ -7,34 +7,38 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Finds new tasks that wait for something held by old tasks of their own service. It runs the scheduler on a state in
-/// which the old tasks have stopped, so every placement rule is covered.
+/// Detects update deadlocks: a new task cannot be placed because an old task of the same service still holds a port or
+/// a reservation. Simulates the scheduler with the old tasks stopped, so every placement rule is covered.
 /// </summary>
 internal static class HeldResources
 {
-    /// <summary>The old tasks that must stop before their successors can be placed, where that is enough.</summary>
+    /// <summary>The old tasks that must stop before their successors can be placed, if that is sufficient.</summary>
     public static IReadOnlyList<ServiceTask> ToRelease(
         TaskPlan plan, UpdateProgress progress, ServiceTask[] leaving, Dictionary<TaskSlot, ServiceTask> successors)
     {
-        var blocking = leaving.Where(old => old.Status.State.HoldsResources()
-            && (progress.CauseOf(old) is StopCause.Update or StopCause.Constraints || progress.StopsFirst(old)
-                || NodeFitness.IsDrained(plan.State, old))
-            && successors.TryGetValue(progress.SlotOf(old), out var next) && IsRefused(next)).ToList();
-        ServiceTask[] Waiting() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
-
-        // Start-first gives way only as a last resort: another slot's handover may be about to free enough.
-        if (blocking.Exists(old => !progress.StopsFirst(old))
-            && (IsAnyStopping(plan)
-                || leaving.Any(old => IsStarting(successors.GetValueOrDefault(progress.SlotOf(old))))
-                || Placeable(plan, Waiting(), []).Count > 0))
+        var blocking = leaving.Where(old => MayStopEarly(plan, progress, old) && HasRefusedSuccessor(old)).ToList();
+        // Start-first is overridden only as a last resort.
+        if (blocking.Exists(old => !progress.StopsFirst(old)) && MayResolveByItself())
             blocking.RemoveAll(old => !progress.StopsFirst(old));
+        // Drops the tasks whose stop would not help, and simulates again without them.
         while (blocking.Count > 0)
         {
-            var placeable = Placeable(plan, Waiting(), blocking);
+            var placeable = Placeable(plan, BlockedSuccessors(), stopped: blocking);
             if (blocking.RemoveAll(old => !placeable.Contains(old.Place)) == 0)
                 break;
         }
         return blocking;
+
+        ServiceTask? SuccessorOf(ServiceTask old) => successors.GetValueOrDefault(progress.SlotOf(old));
+
+        bool HasRefusedSuccessor(ServiceTask old) => SuccessorOf(old) is { } successor && IsRefused(successor);
+
+        ServiceTask[] BlockedSuccessors() => [.. blocking.Select(old => successors[progress.SlotOf(old)])];
+
+        // Another slot may be about to free enough resources, or a successor already fits.
+        bool MayResolveByItself() => IsAnyStopping(plan)
+            || leaving.Any(old => IsStarting(SuccessorOf(old)))
+            || Placeable(plan, BlockedSuccessors(), stopped: []).Count > 0;
     }
 
     /// <summary>
@@ -45,14 +49,21 @@ internal static class HeldResources
     {
         var occupied = leaving.Select(task => task.Place).ToHashSet();
         ServiceTask[] waiting = [.. plan.Wanted.Where(task => IsRefused(task) && !occupied.Contains(task.Place))];
-        return waiting.Length > 0 && !IsAnyStopping(plan) && Placeable(plan, waiting, []).Count == 0
-            && Placeable(plan, waiting, leaving.Where(progress.IsOutdated)).Count > 0
-                ? waiting.Select(task => task.Place)
-                : [];
+        if (waiting.Length == 0 || IsAnyStopping(plan) || Placeable(plan, waiting, stopped: []).Count > 0)
+            return [];
+        var fitsWithoutOldTasks = Placeable(plan, waiting, stopped: leaving.Where(progress.IsOutdated)).Count > 0;
+        return fitsWithoutOldTasks ? waiting.Select(task => task.Place) : [];
     }
 
+    /// <summary>The scheduler has tried the task, and found no node.</summary>
     public static bool IsRefused(ServiceTask task) =>
         task is { NodeId: null, Status: { State: TaskState.Pending, Error.Length: > 0 } };
+
+    /// <summary>The task holds resources, and may be stopped before its successor runs.</summary>
+    private static bool MayStopEarly(TaskPlan plan, UpdateProgress progress, ServiceTask old) =>
+        old.Status.State.HoldsResources()
+        && (progress.CauseOf(old) is StopCause.Update or StopCause.Constraints
+            || progress.StopsFirst(old) || NodeFitness.IsDrained(plan.State, old));
 
     private static bool IsStarting(ServiceTask? task) => task is not null && task.Status.State.HoldsResources();
 
@@ -63,25 +74,26 @@ internal static class HeldResources
         TaskPlan plan, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped) =>
         Placeable(plan.State, plan.Now, waiting, stopped);
 
-    /// <summary>Pending tasks of other services compete, as they will in the real decision.</summary>
-    /// <param name="waiting">of one service</param>
+    /// <summary>The slots of the waiting tasks that would get a node. Other services' pending tasks compete.</summary>
+    /// <param name="waiting">pending tasks of one service</param>
     public static HashSet<TaskSlot> Placeable(
         StateSnapshot state, DateTimeOffset now, ServiceTask[] waiting, IEnumerable<ServiceTask> stopped)
     {
         var ids = waiting.Select(task => task.Id).ToHashSet();
-        var ended = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
-            .SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
-            .Concat(state.TasksOf(waiting[0].ServiceId).Values
-                .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id)))
+        var withDependents = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
+            .SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task));
+        var otherPending = state.TasksOf(waiting[0].ServiceId).Values
+            .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id));
+        var shutdowns = withDependents.Concat(otherPending)
             .Where(task => !task.Status.State.IsTerminal()).DistinctBy(task => task.Id)
             .Select(task => Change.Update(StopPermit.Retire(task with
             {
                 Meta = task.Meta.Touched(now), Status = task.Status with { State = TaskState.Shutdown },
             })));
-        var assumed = StateStore.After(state, new Transaction { Changes = [.. ended] }, out _) ?? state;
+        var simulated = StateStore.After(state, new Transaction { Changes = [.. shutdowns] }, out _) ?? state;
         return
         [
-            .. new Scheduler().Decide(assumed, now, state.Index).Placed
+            .. new Scheduler().Decide(simulated, now, state.Index).Placed
                 .Where(placed => ids.Contains(placed.Task.Id)).Select(placed => placed.Task.Place),
         ];
     }

@@ -19,10 +19,12 @@ internal enum SlotPhase
     /// <summary>The successor can be placed only when the old task has released its resources.</summary>
     BlocksSuccessor,
 
-    /// <summary>The old task stops once its successor is far enough.</summary>
+    /// <summary>The old task stops once its successor runs or, with stop-first, is prepared.</summary>
     HandsOver,
 
-    /// <summary>A hold has stopped the task. A successor could not be placed, and would miss its deadline.</summary>
+    /// <summary>
+    /// A backup, restore or move has stopped the task. A successor could not be placed, and would miss its deadline.
+    /// </summary>
     Suspended,
 
     /// <summary>The task is outdated and does not run, so replacing it at once costs nothing.</summary>
@@ -35,14 +37,14 @@ internal enum SlotPhase
     NeedsSuccessor,
 }
 
-/// <summary>A task that is to be replaced, as a <see cref="RollingUpdate"/> finds it.</summary>
+/// <summary>A task that a <see cref="RollingUpdate"/> must replace, and its successor if one exists.</summary>
 /// <param name="Key">see <see cref="UpdateProgress.SlotOf"/></param>
 internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Cause, ServiceTask? Successor)
 {
     public SlotPhase Phase { get; private init; }
 
-    /// <summary>Changes nothing.</summary>
-    /// <returns>in the order in which they are replaced: those that serve come last</returns>
+    /// <summary>Finds the leaving tasks and the phase of each. Does not change the plan.</summary>
+    /// <returns>in replacement order: serving tasks come last</returns>
     public static LeavingSlot[] Classify(TaskPlan plan, UpdateProgress progress)
     {
         ServiceTask[] leaving = [.. plan.Wanted.Where(progress.IsLeaving)];
@@ -61,34 +63,34 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
         ];
         var order = new Lazy<PrimaryLast>(() => OrderOf(plan, progress, slots));
         var hasCanaryLimit = progress.RoomForCanary != long.MaxValue;
-        return Array.ConvertAll(slots, slot => slot with { Phase = PhaseOf(slot) });
-
-        SlotPhase PhaseOf(LeavingSlot slot)
-        {
-            var old = slot.Old;
-            if (old is { OnlyNode: not null, Eviction.Drains: true })
-                return SlotPhase.Elsewhere;
-            if (slot.IsStranded(plan))
-                return SlotPhase.Stranded;
-            // A task may be promoted while its successor is prepared. A released successor cannot be withdrawn.
-            if (old.Status.IsPrimary && StopRules.Of(slot.Cause).PrimaryLast
-                && slot.Successor is not { IsReleased: true } && order.Value.ReasonToWait([old]) is not null)
-                return SlotPhase.AwaitsStandbys;
-            if (slot.Successor is not null)
-                return blocking.Contains(old.Id) ? SlotPhase.BlocksSuccessor : SlotPhase.HandsOver;
-            if (old.Suspension is not null)
-                return SlotPhase.Suspended;
-            if (old.Status.State != TaskState.Running && slot.Cause == StopCause.Update && !hasCanaryLimit)
-                return SlotPhase.Idle;
-            if (old.Status.State.IsTerminal())
-                return SlotPhase.Elsewhere;
-            return old.Status is { State: TaskState.Running, Serves: false }
-                ? SlotPhase.NeedsRepair
-                : SlotPhase.NeedsSuccessor;
-        }
+        return Array.ConvertAll(
+            slots, slot => slot with { Phase = slot.FindPhase(plan, order, blocking, hasCanaryLimit) });
     }
 
-    /// <summary>Its data is on a drained node. Unlike an update, the drain must then keep a budget of 0.</summary>
+    private SlotPhase FindPhase(TaskPlan plan, Lazy<PrimaryLast> order, HashSet<TaskId> blocking, bool hasCanaryLimit)
+    {
+        if (Old is { OnlyNode: not null, Eviction.Drains: true })
+            return SlotPhase.Elsewhere;
+        if (IsStranded(plan))
+            return SlotPhase.Stranded;
+        // A task may become the primary while its successor is prepared. One that may start cannot be withdrawn.
+        var mayWait = Old.Status.IsPrimary && StopRules.Of(Cause).PrimaryLast && Successor is not { IsReleased: true };
+        if (mayWait && order.Value.ReasonToWait([Old]) is not null)
+            return SlotPhase.AwaitsStandbys;
+        if (Successor is not null)
+            return blocking.Contains(Old.Id) ? SlotPhase.BlocksSuccessor : SlotPhase.HandsOver;
+        if (Old.Suspension is not null)
+            return SlotPhase.Suspended;
+        if (Old.Status.State != TaskState.Running && Cause == StopCause.Update && !hasCanaryLimit)
+            return SlotPhase.Idle;
+        if (Old.Status.State.IsTerminal())
+            return SlotPhase.Elsewhere;
+        return Old.Status is { State: TaskState.Running, Serves: false }
+            ? SlotPhase.NeedsRepair
+            : SlotPhase.NeedsSuccessor;
+    }
+
+    /// <summary>The task's data is on a drained node. Unlike an update, a drain respects a budget of 0.</summary>
     public bool IsDrainedWithData(TaskPlan plan) => Old.Eviction is { Drains: true }
         && NodeFitness.IsDrained(plan.State, Old) && VolumeFailover.IsPinned(plan.State, Old);
 

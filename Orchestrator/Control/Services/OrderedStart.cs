@@ -5,12 +5,12 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Holds back the first start of each slot of an <see cref="IdentityOptions.Ordered"/> service. Later starts never
-/// wait: the members of a quorum become ready only together.
+/// Starts the slots of an <see cref="IdentityOptions.Ordered"/> service in ascending order: a slot's turn comes when
+/// all lower slots are ready. Only first starts wait, because the members of a quorum become ready only together.
 /// </summary>
 internal static class OrderedStart
 {
-    /// <summary>Its slot has never been allowed to start. Meaningful only in an ordered service.</summary>
+    /// <summary>The task's slot has never been allowed to start. Meaningful only in an ordered service.</summary>
     public static bool AwaitsTurn(ServiceTask task) => task.Desired == TaskState.Ready && IsFirst(task);
 
     /// <summary>No earlier task of its slot was allowed to start.</summary>
@@ -23,10 +23,11 @@ internal static class OrderedStart
             .Select(slot => slot.Key).DefaultIfEmpty(int.MaxValue).Min();
 
     /// <returns>null if the task does not wait for a lower slot</returns>
-    public static string? ReasonToWait(StateSnapshot state, Service service, ServiceTask task) =>
-        IdentityOptions.Ordered.Of(service.Spec) && AwaitsTurn(task)
-        && Turn(state, state.TasksOf(service.Id).Values.Where(one => one.Desired <= TaskState.Complete)) is var turn
-        && turn < task.Slot
-            ? $"waiting for {service.Spec.Name}.{turn} to be ready"
-            : null;
+    public static string? ReasonToWait(StateSnapshot state, Service service, ServiceTask task)
+    {
+        if (!IdentityOptions.Ordered.Of(service.Spec) || !AwaitsTurn(task))
+            return null;
+        var firstUnready = Turn(state, state.TasksOf(service.Id).Values.Where(t => t.Desired <= TaskState.Complete));
+        return firstUnready < task.Slot ? $"waiting for {service.Spec.Name}.{firstUnready} to be ready" : null;
+    }
 }

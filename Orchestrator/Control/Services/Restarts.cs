@@ -38,28 +38,31 @@ internal static class Restarts
         var succeeded = ended.Status.State == TaskState.Complete;
         if (condition == RestartCondition.None || (condition == RestartCondition.OnFailure && succeeded))
             return null;
-        // By the managers' clock: a node's own may be wrong by any amount.
+        // Uses the managers' clock, because a node's clock may be wrong by any amount.
         var end = ended.Meta.UpdatedAt;
         if (!TaskEnds.Counts(ended))
             return AfterInterruption(ended, end);
-        var attempts = Counted(ended, policy, end);
+        var attempts = AttemptsInWindow(ended, policy, end);
         if (policy?.MaxAttempts is { } max and > 0 && (ulong)attempts.Length >= max)
             return null;
         var delay = policy?.Delay ?? Defaults.RestartDelay;
-        var failures = succeeded ? 0 : RanStably(ended) ? 1 : (ended.Restart?.Failures ?? 0) + 1;
+        var failures = succeeded ? 0 : ConsecutiveFailures(ended);
+        var wait = succeeded ? AfterSuccess(delay) : Delay(delay, IsBounded(policy) ? 1 : failures, ended.Id);
         return new RestartRecord
         {
             Replaces = ended.Id,
-            NotBefore = end
-                + (succeeded ? AfterSuccess(delay) : Delay(delay, IsBounded(policy) ? 1 : failures, ended.Id)),
+            NotBefore = end + wait,
             Failures = failures,
             Attempts = attempts.Add(end),
             Failed = ended.Run == 0 ? 0 : (ended.Restart?.Failed ?? 0) + ended.Status.Restarts + 1,
         };
     }
 
+    private static int ConsecutiveFailures(ServiceTask ended) =>
+        RanStably(ended) ? 1 : (ended.Restart?.Failures ?? 0) + 1;
+
     /// <summary>
-    /// Uses no attempt and adds no backoff. A minimum interval spares a host that is shutting down a loop of starts.
+    /// Uses no attempt and adds no backoff. A minimum interval prevents a restart loop while a host shuts down.
     /// </summary>
     private static RestartRecord AfterInterruption(ServiceTask ended, DateTimeOffset end)
     {
@@ -94,7 +97,8 @@ internal static class Restarts
         return new Backoff(first, cap).Delay(failures, StableHash.Fraction(ended.Value));
     }
 
-    private static ImmutableArray<DateTimeOffset> Counted(ServiceTask ended, RestartPolicy? policy, DateTimeOffset end)
+    private static ImmutableArray<DateTimeOffset> AttemptsInWindow(
+        ServiceTask ended, RestartPolicy? policy, DateTimeOffset end)
     {
         var attempts = ended.Restart?.Attempts ?? [];
         var window = policy?.Window ?? TimeSpan.Zero;

@@ -54,21 +54,22 @@ internal static class Revisions
         {
             ServiceId = old.Id, Meta = ObjectMeta.New(now), Number = old.Revision + 1, Spec = next.Spec,
         };
-        var same = TemplateIdentity.Find(state, old.Id, next.Spec);
-        var template = same?.Number ?? revision.Number;
-        var continues = LeavesUpdateAlone(old, next, template, isDeployment);
+        var equivalent = TemplateIdentity.Find(state, old.Id, next.Spec);
+        var template = equivalent?.Number ?? revision.Number;
+        var continues = ContinuesUpdate(old, next, template, isDeployment);
         var continued = isDeployment ? Resumed(old.UpdateStatus, now) : old.UpdateStatus;
         // The rollback target skips failed revisions and revisions that replaced no task.
+        var replacesNoTask = begins == UpdateState.Updating && template == old.TemplateRevision;
         var keepsTarget = continues || old.UpdateStatus is { State: UpdateState.Paused, From: not null }
-            || (begins == UpdateState.Updating && template == old.TemplateRevision && LeadsToOtherTasks(state, old));
+            || (replacesNoTask && WouldRollBackTasks(state, old));
+        var previousAuth = keepsTarget ? old.PreviousRegistryAuth : old.RegistryAuth;
         yield return Change.Update(next with
         {
             Meta = old.Meta.Touched(now),
             Revision = revision.Number,
             TemplateRevision = template,
             PreviousRevision = keepsTarget ? old.PreviousRevision : old.Revision,
-            PreviousRegistryAuth = state.Level < Formats.Images ? ""
-                : keepsTarget ? old.PreviousRegistryAuth : old.RegistryAuth,
+            PreviousRegistryAuth = state.Level < Formats.Images ? "" : previousAuth,
             Job = JobRuns.AfterUpdate(old, next.Spec, template, now),
             AwaitedTasks = template == old.TemplateRevision ? old.AwaitedTasks : [],
             ManualMaintenance = state.Level < Formats.Version05
@@ -77,10 +78,10 @@ internal static class Revisions
             UpdateStatus = continues ? continued : StatusAfter(state, old, next, template, begins, message, now),
         });
         yield return Change.Create(revision);
-        if (same is not null)
-            yield return Change.Require(same);
-        foreach (var named in RequireReferences(state, next.Spec))
-            yield return named;
+        if (equivalent is not null)
+            yield return Change.Require(equivalent);
+        foreach (var requirement in RequireReferences(state, next.Spec))
+            yield return requirement;
     }
 
     /// <summary>The service has returned to its earlier tasks, because its update has failed or was aborted.</summary>
@@ -172,12 +173,16 @@ internal static class Revisions
     /// settings from before the last change that did; later replica counts and labels are then kept.
     /// </summary>
     /// <returns>null if no rollback is possible</returns>
-    public static ServiceSpec? Previous(StateSnapshot state, Service service) =>
-        service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before ? null
-            : number + 1 == service.Revision ? before.Spec
+    public static ServiceSpec? Previous(StateSnapshot state, Service service)
+    {
+        if (service.PreviousRevision is not { } number || state.Revision(service.Id, number) is not { } before)
+            return null;
+        return number + 1 == service.Revision
+            ? before.Spec
             : DomainRollback.Fit(state, before, WithTasksOf(before.Spec, service.Spec));
+    }
 
-    private static bool LeadsToOtherTasks(StateSnapshot state, Service service) =>
+    private static bool WouldRollBackTasks(StateSnapshot state, Service service) =>
         service.PreviousRevision is { } number && state.Revision(service.Id, number) is { } before
         && TemplateIdentity.Find(state, service.Id, before.Spec)?.Number != service.TemplateRevision;
 
@@ -247,11 +252,14 @@ internal static class Revisions
     /// Scaling or relabelling neither ends an update nor changes its rollback target. Users resume a paused update by
     /// resubmitting the unchanged spec, but that must not promote a canary that is under analysis.
     /// </summary>
-    private static bool LeavesUpdateAlone(Service old, Service next, ulong template, bool isDeployment) =>
-        old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true })
-        && template == old.TemplateRevision
-        && (isDeployment || CanaryAnalysis.Applies(old)
-            || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions }));
+    private static bool ContinuesUpdate(Service old, Service next, ulong template, bool isDeployment)
+    {
+        var isUnfinished = old.UpdateStatus is { From: not null } and ({ IsPaused: true } or { IsUnderWay: true });
+        if (!isUnfinished || template != old.TemplateRevision)
+            return false;
+        return isDeployment || CanaryAnalysis.Applies(old)
+            || !Canonical.Same(old.Spec, next.Spec with { Restrictions = old.Spec.Restrictions });
+    }
 
     /// <summary>Requires the networks, secrets and configs that the spec references.</summary>
     private static IEnumerable<Change> RequireReferences(StateSnapshot state, ServiceSpec spec)

@@ -28,7 +28,7 @@ internal static class RollingUpdate
             return;
         var allowance = UpdateAllowance.Of(plan, progress, slots);
         var begun = new HashSet<TaskSlot>();
-        var forecast = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, slots));
+        var futureGate = new Lazy<AvailabilityGate>(() => AfterHandovers(plan, progress, slots));
         foreach (var slot in slots)
         {
             switch (slot.Phase)
@@ -59,16 +59,16 @@ internal static class RollingUpdate
             }
         }
 
-        // A successor that had to wait for the gate would only be withdrawn again.
+        // If the availability gate would keep the old task running, its successor would only be withdrawn again.
         bool CouldStopInTime(LeavingSlot slot) =>
-            !progress.StopsFirst(slot.Old) || plan.Admits(slot.Old, slot.Cause, forecast.Value);
+            !progress.StopsFirst(slot.Old) || plan.Admits(slot.Old, slot.Cause, futureGate.Value);
 
         void Begin(LeavingSlot slot)
         {
-            var succession = slot.Cause == StopCause.Update
+            var restartRecord = slot.Cause == StopCause.Update
                 ? new RestartRecord { Replaces = slot.Old.Id, NotBefore = plan.Now }
                 : Replacement.Move(slot.Old, plan.Now);
-            plan.Create(slot.Old.Place, progress.TemplateOfSuccessor(slot.Old), succession);
+            plan.Create(slot.Old.Place, progress.TemplateOfSuccessor(slot.Old), restartRecord);
             begun.Add(slot.Key);
         }
     }
@@ -80,7 +80,7 @@ internal static class RollingUpdate
             .Select(task => task.Place).ToHashSet();
         WriterGate? writers = null;
         var handovers = new LocalHandovers(plan);
-        var turn = plan.IsOrdered ? OrderedStart.Turn(plan.State, plan.Wanted) : int.MaxValue;
+        var firstUnready = plan.IsOrdered ? OrderedStart.Turn(plan.State, plan.Wanted) : int.MaxValue;
         foreach (var task in plan.Wanted)
         {
             if (task.Desired != TaskState.Ready)
@@ -88,8 +88,9 @@ internal static class RollingUpdate
             if (LocalHandovers.HasStarted(task))
                 plan.Release(task, after: null);
             var after = busy.Contains(task.Place) ? handovers.PredecessorOf(task) : null;
-            if ((busy.Contains(task.Place) && after is null) || plan.WaitsFor is not null
-                || (task.Slot > turn && OrderedStart.AwaitsTurn(task)))
+            var isSlotBlocked = busy.Contains(task.Place) && after is null;
+            var awaitsLowerSlot = task.Slot > firstUnready && OrderedStart.AwaitsTurn(task);
+            if (isSlotBlocked || plan.WaitsFor is not null || awaitsLowerSlot)
                 continue;
             if (task.Restart is { } restart && restart.NotBefore > plan.Now)
                 plan.WakeAt(restart.NotBefore);
@@ -104,7 +105,7 @@ internal static class RollingUpdate
         ? !NodeFitness.WaitsForBudget(plan, slot.Old) && plan.TryStop(slot.Old, StopCause.Drain)
         : TryStop(plan, slot);
 
-    /// <summary>Other causes have left their reason in the task's eviction or in the service's update.</summary>
+    /// <summary>Only unmet constraints record a reason here. Other causes are in the eviction or the update.</summary>
     private static bool TryStop(TaskPlan plan, LeavingSlot slot) => slot.Cause == StopCause.Constraints
         ? plan.TryDismiss(slot.Old, slot.Cause, UnfitTasks.UnmetConstraint(plan.State, slot.Old)!)
         : plan.TryStop(slot.Old, slot.Cause);
@@ -114,13 +115,17 @@ internal static class RollingUpdate
         var (old, successor) = (slot.Old, slot.Successor!);
         if (progress.StaysBesideCanary(old) || progress.AwaitsProof(old, successor))
             return;
-        if (successor.Status.CurrentState is TaskState.Running or TaskState.Complete
-            || (progress.StopsFirst(old) && plan.WaitsFor is null && IsPrepared(successor)
-                && !AwaitsOtherWriter(plan, progress, slot)))
+        var hasTakenOver = successor.Status.CurrentState is TaskState.Running or TaskState.Complete;
+        if (hasTakenOver || MayStopFirst(plan, progress, slot))
             StopForSuccessor(plan, progress, slot);
         else if (slot.Cause is StopCause.Rebalancing or StopCause.Drain && !NodeFitness.IsDrained(plan.State, old))
             AbandonIfStuck(plan, old, successor);
     }
+
+    /// <summary>The order is stop-first, and the successor can start as soon as the old task has stopped.</summary>
+    private static bool MayStopFirst(TaskPlan plan, UpdateProgress progress, LeavingSlot slot) =>
+        progress.StopsFirst(slot.Old) && plan.WaitsFor is null && IsPrepared(slot.Successor!)
+        && !AwaitsOtherWriter(plan, progress, slot);
 
     /// <summary>The old task stays while its successor would still have to wait for a removed service's task.</summary>
     private static bool AwaitsOtherWriter(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
@@ -142,8 +147,8 @@ internal static class RollingUpdate
     }
 
     /// <summary>
-    /// A successor that waited for the gate would miss the update deadline, and use the parallelism that the repair of
-    /// another slot needs.
+    /// Removes a successor that has not started. If it waited for the availability gate, it would miss the update
+    /// deadline, and use the parallelism that the repair of another slot needs.
     /// </summary>
     private static void Withdraw(TaskPlan plan, ServiceTask? successor)
     {
@@ -190,8 +195,8 @@ internal static class RollingUpdate
         && (!NodeFitness.IsLost(state, task) || NodeFitness.MayRunOn(state, task));
 
     /// <summary>
-    /// It stops once its successor is prepared. A held task that is alone in its slot, such as the restart of an old
-    /// task beside the canaries, does not wait for itself.
+    /// The task will stop once its successor is prepared. An unstarted task that is alone in its slot, such as an old
+    /// task that is restarted during a canary stage, is excluded: it would wait for itself.
     /// </summary>
     private static bool IsToStop(TaskPlan plan, UpdateProgress progress, ServiceTask task) =>
         task.Desired <= TaskState.Complete && progress.IsLeaving(task) && !task.Status.State.IsTerminal()

@@ -23,11 +23,34 @@ public static class ServiceReconciler
         var (id, plan, history) = (service.Id, new TaskPlan(context, service.Id), HistoryLimitOf(context.State));
         var progress = new UpdateProgress(plan, service);
         // Changes to the service itself are committed alone; its tasks are reconciled afterwards.
-        var own = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.Failure();
-        if (!own.IsEmpty)
-            return new Decision(own, null);
+        var serviceChanges = service.Spec.Mode.IsJob ? JobRuns.Advance(plan, service, history) : progress.Failure();
+        if (!serviceChanges.IsEmpty)
+            return new Decision(serviceChanges, null);
         if (OneShots.AwaitedBy(context.State, service) is not null)
             plan.WakeAt(plan.Now + OneShots.Poll);
+        ReconcileTasks(plan, service, progress);
+        Reaper.Apply(plan, history);
+        var decision = plan.ToDecision();
+        // Checking for the update's end may request a wake-up, so the decision is built again.
+        if (decision.Changes.IsEmpty)
+            return progress.End() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
+        // A concurrent change to the service or its autoscaled count must reject these changes.
+        Change[] preconditions = context.State.AutoscalerOf(id) is { } count
+            ? [Change.Require(service), Change.Require(count)]
+            : [Change.Require(service)];
+        return decision with
+        {
+            Changes =
+            [
+                .. preconditions, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service),
+                .. FormerNodes.Record(context.State, service, decision.Changes),
+            ],
+        };
+    }
+
+    /// <summary>The order matters: each step sees the changes of the earlier ones.</summary>
+    private static void ReconcileTasks(TaskPlan plan, Service service, UpdateProgress progress)
+    {
         Failover.Apply(plan, progress);
         switch (service.Spec.Mode.Kind)
         {
@@ -37,7 +60,7 @@ public static class ServiceReconciler
                 break;
             case ModeKind.Global:
                 Scaling.KeepOneInEach(plan, progress);
-                Coverage.Apply(plan, id, run: 0, progress.TemplateFor(null));
+                Coverage.Apply(plan, service.Id, run: 0, progress.TemplateFor(null));
                 Replacement.Apply(plan, progress);
                 break;
             case ModeKind.ReplicatedJob or ModeKind.GlobalJob:
@@ -48,22 +71,6 @@ public static class ServiceReconciler
         if (service.Spec.Mode.Kind == ModeKind.Global)
             Coverage.StopExcluded(plan, service, progress);
         RollingUpdate.Promote(plan, progress);
-        Reaper.Apply(plan, history);
-        var decision = plan.ToDecision();
-        if (decision.Changes.IsEmpty)
-            return progress.End() is { } end ? decision with { Changes = [end] } : plan.ToDecision();
-        // A concurrent change to the service or its autoscaled count must reject these changes.
-        Change[] basis = context.State.AutoscalerOf(id) is { } count
-            ? [Change.Require(service), Change.Require(count)]
-            : [Change.Require(service)];
-        return decision with
-        {
-            Changes =
-            [
-                .. basis, .. plan.Conditions(), .. decision.Changes, .. Revisions.Expired(context, service),
-                .. FormerNodes.Record(context.State, service, decision.Changes),
-            ],
-        };
     }
 
     private static int HistoryLimitOf(StateSnapshot state) =>

@@ -17,26 +17,34 @@ internal static class StartGate
     {
         if (OneShots.AwaitedBy(state, service) is { } running && !HasStarted(state, service))
             return $"waiting for {running}";
-        var order = ServiceOptions.DependsOn.Of(service.Spec);
-        if (order.IsEmpty)
+        var dependencies = ServiceOptions.DependsOn.Of(service.Spec);
+        if (dependencies.IsEmpty)
             return null;
         if (HasStarted(state, service))
             return ReasonToDelayRestart(state, service);
-        foreach (var after in order)
+        foreach (var dependency in dependencies)
         {
-            if (state.In(service.Namespace).ResolveService(after.Service) is not { } other)
-                return $"waiting for service {after.Service}, which does not exist";
-            var isPostHook = after.Condition == StartCondition.Started
-                && service.Spec.Labels.ContainsKey(WorkloadLabels.Hook);
-            if (!(isPostHook ? HasRolloutBegun(state, other) : HasReached(state, other, after.Condition)))
-                return after.Condition == StartCondition.Completed
-                    ? $"waiting for {other.Spec.Name} to complete"
-                    : $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
-            if (!isPostHook && after.Condition != StartCondition.Completed && IsReplacingTasks(other)
-                && (OneShots.Includes(state, service) || IsOneShot(state, service)))
-                return $"waiting for the update of {other.Spec.Name} to complete";
+            if (state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
+                return $"waiting for service {dependency.Service}, which does not exist";
+            if (ReasonToWaitFor(state, service, other, dependency.Condition) is { } reason)
+                return reason;
         }
         return null;
+    }
+
+    private static string? ReasonToWaitFor(
+        StateSnapshot state, Service service, Service other, StartCondition condition)
+    {
+        var isPostHook = condition == StartCondition.Started && service.Spec.Labels.ContainsKey(WorkloadLabels.Hook);
+        var isMet = isPostHook ? HasRolloutBegun(state, other) : HasReached(state, other, condition);
+        if (condition == StartCondition.Completed)
+            return isMet ? null : $"waiting for {other.Spec.Name} to complete";
+        if (!isMet)
+            return $"waiting for {other.Spec.Name} to be {StartOrder.Word(condition)}";
+        if (isPostHook || !IsReplacingTasks(other))
+            return null;
+        var runsOnce = OneShots.Includes(state, service) || IsOneShot(state, service);
+        return runsOnce ? $"waiting for the update of {other.Spec.Name} to complete" : null;
     }
 
     /// <summary>After a reboot, a service would use up its restart attempts while its database recovers.</summary>
@@ -45,20 +53,26 @@ internal static class StartGate
         if (service.Spec.Template.Restart?.MaxAttempts is null or 0
             || state.TasksOf(service.Id).Values.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task)))
             return null;
-        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
-            if (after.Condition != StartCondition.Completed
-                && state.In(service.Namespace).ResolveService(after.Service) is { } other
-                && !HasReached(state, other, after.Condition) && state.TasksOf(other.Id).Values.Any(IsAboutToServe))
-                return $"waiting for {other.Spec.Name} to be {StartOrder.Word(after.Condition)}";
+        foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
+        {
+            var condition = dependency.Condition;
+            if (condition == StartCondition.Completed
+                || state.In(service.Namespace).ResolveService(dependency.Service) is not { } other)
+                continue;
+            if (!HasReached(state, other, condition) && state.TasksOf(other.Id).Values.Any(IsAboutToServe))
+                return $"waiting for {other.Spec.Name} to be {StartOrder.Word(condition)}";
+        }
         return null;
 
         // The service may work without a dependency that is stuck, or that keeps crashing.
-        bool IsAboutToServe(ServiceTask task) =>
-            task is { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } }
-            && (task.Status.State.IsTerminal()
-                ? !Restarts.IsLast(state, task)
-                : !NodeFitness.IsLost(state, task)
-                    && task.Status is ({ State: TaskState.Starting } or { Error: "" }));
+        bool IsAboutToServe(ServiceTask task)
+        {
+            if (task is not { Desired: <= TaskState.Complete, Restart: null or { Failures: < Restarts.CrashLoop } })
+                return false;
+            if (task.Status.State.IsTerminal())
+                return !Restarts.IsLast(state, task);
+            return !NodeFitness.IsLost(state, task) && task.Status is ({ State: TaskState.Starting } or { Error: "" });
+        }
     }
 
     /// <summary>Also checks the state, because earlier versions did not record when a task started.</summary>
@@ -77,24 +91,25 @@ internal static class StartGate
         && service.UpdateStatus is { IsUnderWay: true }
         && state.TasksOf(service.Id).Values.Any(task => task.Status.State == TaskState.Complete);
 
-    /// <summary>A pod may crash, or wait in an init container, until the hook has run. So both count.</summary>
+    /// <summary>A pod may crash or stay in an init container until the hook has run, so both count as begun.</summary>
     private static bool HasRolloutBegun(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values;
         if (service.Spec.Mode.IsPerNode ? !tasks.Any() : state.ReplicasOf(service) == 0)
             return true;
         var upToDate = new UpToDate(state, service);
-        return tasks.Any(task => upToDate.Is(task) && task.Status
-            is { State: TaskState.Running or TaskState.Complete or TaskState.Failed }
-            or { State: TaskState.Starting } and ({ Container.Pid: > 0 } or { Containers.IsEmpty: false }
-                or { Restarts: > 0 }));
+        return tasks.Any(task => upToDate.Is(task) && HasStartedContainer(task));
     }
+
+    private static bool HasStartedContainer(ServiceTask task) => task.Status.State == TaskState.Starting
+        ? task.Status is { Container.Pid: > 0 } or { Containers.IsEmpty: false } or { Restarts: > 0 }
+        : task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Failed;
 
     public static bool HasReached(StateSnapshot state, Service service, StartCondition condition)
     {
         if (condition == StartCondition.Completed && service.Job is { } job)
             return job.Newest?.Outcome == JobOutcome.Complete;
-        // It was ready when it was scaled to zero, and only a request brings it back.
+        // An idle service was ready when it was scaled to zero, and only a request starts it again.
         if (condition != StartCondition.Completed && state.IsIdle(service))
             return true;
         var wanted = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete

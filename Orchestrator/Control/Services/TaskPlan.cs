@@ -11,7 +11,7 @@ namespace Orchestrator.Control.Services;
 /// </summary>
 internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
 {
-    /// <summary>Neither other services that share a budget nor the end of a restore trigger a reconciliation.</summary>
+    /// <summary>Blocked stops are polled: no event signals a change in a shared budget, or a restore's end.</summary>
     private static readonly TimeSpan BudgetPoll = TimeSpan.FromSeconds(1);
 
     private readonly SortedMapBuilder<ServiceTask> _tasks =
@@ -37,11 +37,11 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         get
         {
-            if (!_hasWaitsFor)
-                (_hasWaitsFor, _waitsFor) = (true, context.State.Level >= Formats.Lifecycle
-                    && context.State.Service(service) is { } owner
-                    ? StartGate.ReasonToWait(context.State, owner)
-                    : null);
+            if (_hasWaitsFor)
+                return _waitsFor;
+            if (State.Level >= Formats.Lifecycle && State.Service(service) is { } owner)
+                _waitsFor = StartGate.ReasonToWait(State, owner);
+            _hasWaitsFor = true;
             return _waitsFor;
         }
     }
@@ -78,11 +78,11 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>Raises the task's version, so that the store accepts the decision only once.</summary>
     public void Rewrite(ServiceTask task) => Touch(task.Key);
 
-    /// <summary>Tasks that must be unchanged for the admitted stops to hold.</summary>
+    /// <summary>Preconditions: the tasks that must be unchanged for the admitted stops to be safe.</summary>
     public IEnumerable<Change> Conditions() =>
         _gate?.Conditions().Where(condition => !_touched.Contains(condition.Key)) ?? [];
 
-    /// <summary>A gate that knows of the tasks that the plan has stopped so far.</summary>
+    /// <summary>Creates an availability gate that counts the tasks that the plan has stopped so far.</summary>
     public AvailabilityGate NewGate()
     {
         var gate = new AvailabilityGate(State, Now);
@@ -127,7 +127,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <inheritdoc cref="StopPermit.Retire"/>
     public void Retire(ServiceTask task) => Replace(StopPermit.Retire(_tasks[task.Key]));
 
-    /// <summary>Lets a held task start.</summary>
+    /// <summary>Allows a task with the desired state Ready to start.</summary>
     /// <param name="after">the task whose end the node must wait for; null for none</param>
     public void Release(ServiceTask task, ServiceTask? after)
     {
@@ -158,15 +158,8 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <param name="restart">null for a task that replaces none</param>
     public void Create(TaskSlot slot, ulong revision, RestartRecord? restart)
     {
-        if (IsOrdered && restart is not null && State.Task(restart.Replaces) is { } replaced)
-            restart = restart with
-            {
-                IsFirstStart = OrderedStart.AwaitsTurn(replaced) || replaced.Desired == TaskState.Remove,
-            };
-        // A task that was never placed passes on the resources that were retained for it.
-        if (restart is not null && State.Task(restart.Replaces) is { } waiting
-            && RetainedResources.PredecessorOf(State, waiting) is { } stopped)
-            restart = restart with { Replaces = stopped.Id };
+        if (restart is not null)
+            restart = Inherit(restart);
         var task = new ServiceTask
         {
             Id = new TaskId(context.Ids.Next()),
@@ -179,11 +172,9 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Status = new TaskStatus { State = TaskState.Pending, Timestamp = Now, Message = "pending task scheduling" },
             Restart = restart,
         };
-        // An exclusive task or a writer may have a predecessor to wait for: RollingUpdate.Promote decides.
-        var isFree = restart is null && WaitsFor is null && !IsOrdered
-            && !(State.Revision(service, revision) is { Spec: var spec } && (Exclusiveness.IsOnePerSlot(spec)
-                || WritableMounts.NeedSingleWriter(spec.Template, null)));
-        Put(isFree ? StopPermit.Started(task) : StopPermit.Held(task));
+        // Other tasks are only prepared. RollingUpdate.Promote starts them.
+        var startsAtOnce = restart is null && WaitsFor is null && !IsOrdered && !MustRunAlone(revision);
+        Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Held(task));
     }
 
     /// <summary>Requests another reconciliation at this time.</summary>
@@ -209,6 +200,26 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
                 : Change.Create(task));
         return new Decision(changes.ToImmutable(), _wakeAt);
     }
+
+    /// <summary>Adds what a new task inherits from the task that it replaces.</summary>
+    private RestartRecord Inherit(RestartRecord restart)
+    {
+        if (State.Task(restart.Replaces) is not { } replaced)
+            return restart;
+        if (IsOrdered)
+            restart = restart with
+            {
+                IsFirstStart = OrderedStart.AwaitsTurn(replaced) || replaced.Desired == TaskState.Remove,
+            };
+        // A task that was never placed passes on the resources that were retained for it.
+        return RetainedResources.PredecessorOf(State, replaced) is { } stopped
+            ? restart with { Replaces = stopped.Id }
+            : restart;
+    }
+
+    /// <summary>An exclusive task or a volume's single writer may have to wait for a predecessor to stop.</summary>
+    private bool MustRunAlone(ulong revision) => State.Revision(service, revision)?.Spec is { } spec
+        && (Exclusiveness.IsOnePerSlot(spec) || WritableMounts.NeedSingleWriter(spec.Template, null));
 
     private StopPermit? PermitFor(ServiceTask[] tasks, StopCause cause, AvailabilityGate? gate = null)
     {

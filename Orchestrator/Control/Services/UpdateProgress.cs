@@ -11,16 +11,17 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// How the update of a service goes, forwards or back, by what became of its tasks. Nothing is counted anywhere: each
-/// slot carries its own failure along, so that the next leader sees the same.
+/// Derives the progress of a service's update or rollback from its tasks: which tasks must be replaced, which template
+/// a new task gets, and whether the update has failed or completed. No counters are stored: each slot's restart record
+/// carries its failure, so that a new leader reaches the same result.
 /// </summary>
 internal sealed class UpdateProgress
 {
     private const string UpdateTogether = "If the services must be updated together, set their update parallelism to 0";
 
     /// <summary>
-    /// How long a task of a new template runs before other slots follow: what ends right after its start ends a few
-    /// tasks, and not all.
+    /// How long a task of a new template must run before other slots follow, so that a version that crashes on start
+    /// replaces only a few tasks.
     /// </summary>
     private static readonly TimeSpan Trial = TimeSpan.FromSeconds(1);
 
@@ -46,13 +47,10 @@ internal sealed class UpdateProgress
 
     /// <summary>The slots with a task of the new template, while one of them is retried; otherwise null.</summary>
     private readonly HashSet<TaskSlot>? _slotsDuringRetry;
-    private bool? _isTried;
+    private bool? _isTrialOver;
     private bool? _keepsOldTasks;
 
-    /// <summary>
-    /// Null while nothing is watched: no update is under way, or one that replaces no task, or an older leader began
-    /// it.
-    /// </summary>
+    /// <summary>Null if no update is in progress, or it replaces no task, or an older leader began it.</summary>
     private readonly DateTimeOffset? _began;
 
     public UpdateProgress(TaskPlan plan, Service service)
@@ -65,8 +63,8 @@ internal sealed class UpdateProgress
         _began = _status is { IsUnderWay: true, From: { } from } && from != service.TemplateRevision
             ? _status.StartedAt
             : null;
-        var isBack = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
-        Policy = (isBack ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
+        var isRollback = _status?.State is UpdateState.RollbackStarted or UpdateState.RollbackPaused;
+        Policy = (isRollback ? service.Spec.Rollback : service.Spec.Update) ?? new UpdatePolicy();
         if (Policy.FailureAction != FailureAction.Continue)
             _missingNode = Coverage.ReasonToHoldUpdate(plan.State, service);
         _isOnHold = _missingNode is not null || UpdateGate.Holds(plan.State, service);
@@ -83,14 +81,12 @@ internal sealed class UpdateProgress
 
     public UpdatePolicy Policy { get; }
 
-    /// <summary>The slots that may be replaced at a time.</summary>
+    /// <summary>The number of slots that may be replaced at a time.</summary>
     public int Parallelism => Policy.Parallelism is 0 or > int.MaxValue ? int.MaxValue : (int)Policy.Parallelism;
 
     private TimeSpan Monitor => Policy.Monitor ?? Defaults.UpdateMonitor;
 
-    /// <summary>
-    /// It is wanted, but another task is to take its slot: of the newest template, or on another node.
-    /// </summary>
+    /// <summary>The task is desired to run, but must be replaced: with the new template, or on another node.</summary>
     public bool IsLeaving(ServiceTask task) => CauseOf(task) is not null;
 
     /// <returns>null unless the task <see cref="IsLeaving"/></returns>
@@ -117,11 +113,16 @@ internal sealed class UpdateProgress
     }
 
     /// <summary>
-    /// While an update is paused, what runs stays; so does what a job has begun, and what has no other node to go to.
+    /// The update must replace the task now. Never true for a job's task, while the update is paused, or if the task
+    /// is bound to a node that cannot run its replacement.
     /// </summary>
-    public bool IsOutdated(ServiceTask task) =>
-        task.Run == 0 && _status is not { IsPaused: true } && !_isOnHold && !_upToDate.Is(task)
-        && !IsHeld(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
+    public bool IsOutdated(ServiceTask task)
+    {
+        var isSuspended = _status is { IsPaused: true } || _isOnHold;
+        if (task.Run != 0 || isSuspended || _upToDate.Is(task))
+            return false;
+        return !IsHeld(task) && !AwaitsAnalysis(task) && !AwaitsRetry(task);
+    }
 
     /// <summary>While a slot is retried, the remaining old tasks are restarted and moved as in a pause.</summary>
     private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.Place) == false;
@@ -142,7 +143,7 @@ internal sealed class UpdateProgress
         ? CanRunBesideCanary(task) && !_canaries[task.Place].All(HeldResources.IsRefused)
         : _hasAllCanaries);
 
-    /// <summary>The tasks that take over from those that are leaving, by <see cref="SlotOf"/>, as of now.</summary>
+    /// <summary>The current replacements of the leaving tasks, keyed by <see cref="SlotOf"/>.</summary>
     public Dictionary<TaskSlot, ServiceTask> Successors()
     {
         var successors = new Dictionary<TaskSlot, ServiceTask>();
@@ -156,15 +157,20 @@ internal sealed class UpdateProgress
     public bool IsSingleWriter(ServiceTask task) =>
         WritableMounts.NeedSingleWriter(_plan.State.SpecOf(task).Template, Policy.Order);
 
-    /// <summary>The two of a slot never run together.</summary>
-    public bool StopsFirst(ServiceTask leaving) => Exclusiveness.IsOnePerSlot(_service.Spec)
-        || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
-        || IsSingleWriter(leaving)
-        || (!StaysBesideCanary(leaving) && UpdateOrder.StopFirst
-            == (Policy.Order ?? (IsOutdated(leaving) ? OrderByDefault : UpdateOrder.StartFirst)));
+    /// <summary>The task must stop before its replacement starts.</summary>
+    public bool StopsFirst(ServiceTask leaving)
+    {
+        if (Exclusiveness.IsOnePerSlot(_service.Spec) || Exclusiveness.IsOnePerSlot(_plan.State.SpecOf(leaving))
+            || IsSingleWriter(leaving))
+            return true;
+        if (StaysBesideCanary(leaving))
+            return false;
+        var order = Policy.Order ?? (IsOutdated(leaving) ? DefaultUpdateOrder : UpdateOrder.StartFirst);
+        return order == UpdateOrder.StopFirst;
+    }
 
-    /// <summary>A route that has left the spec may still need a task at all times.</summary>
-    private UpdateOrder OrderByDefault => DefaultOrder.Of(
+    /// <summary>A route that was removed from the spec may still be served, and then needs a running task.</summary>
+    private UpdateOrder DefaultUpdateOrder => DefaultOrder.Of(
         _service.FormerRoutes is null ? _service.Spec : RouteTakeovers.Served(_plan.State, _service));
 
     /// <summary>
@@ -182,14 +188,16 @@ internal sealed class UpdateProgress
     /// The key that matches a task with its replacement; it is never stored. A canary beside an old task has a
     /// negative slot number of its own, so that neither counts as the other's replacement.
     /// </summary>
-    public TaskSlot SlotOf(ServiceTask task) =>
-        KeepsOldTasks && task.Revision == _service.TemplateRevision
-        && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null })
-        && _plan.Wanted.Any(other => other.Place == task.Place && CanRunBesideCanary(other) && !IsOutdated(other))
-            ? task.Place with { Number = ~task.Slot }
-            : task.Place;
+    public TaskSlot SlotOf(ServiceTask task)
+    {
+        var isCanary = KeepsOldTasks && task.Revision == _service.TemplateRevision
+            && (!_status!.HasFailed || task is { Status.State: TaskState.Running, Eviction: null });
+        var isBesideOldTask = isCanary
+            && _plan.Wanted.Any(other => other.Place == task.Place && CanRunBesideCanary(other) && !IsOutdated(other));
+        return isBesideOldTask ? task.Place with { Number = ~task.Slot } : task.Place;
+    }
 
-    /// <summary>Of two tasks in a slot, this one stays: the other is from a failed or superseded update.</summary>
+    /// <summary>The task has the pre-update template, so it wins over one of a failed or superseded update.</summary>
     public bool IsProven(ServiceTask task) =>
         _status is { State: UpdateState.Updating or UpdateState.Paused } && task.Revision == _status.From
         && (UpdateTrials.AppliesTo(_service.Spec)
@@ -200,8 +208,8 @@ internal sealed class UpdateProgress
         && Math.Min(_status!.Slots, SlotCount) <= _status.Canary;
 
     /// <summary>
-    /// The template of a task in the place of another one, or in a new slot. While an update is paused the one that
-    /// failed is given to nobody, and who had it goes back.
+    /// The template for a task's replacement, or for a new slot. While an update is paused, new slots and slots whose
+    /// new task has failed get the previous template. Other slots keep theirs.
     /// </summary>
     public ulong TemplateFor(ServiceTask? replaced) => _status switch
     {
@@ -221,14 +229,13 @@ internal sealed class UpdateProgress
     private static bool IsRestartOfPod(ServiceTask task) => VolumeHolds.HasStopped(task)
         || task is { Eviction: null, Status.State: TaskState.Failed or TaskState.Complete };
 
-    /// <summary>Of the task that takes the place of one that is leaving.</summary>
     public ulong TemplateOfSuccessor(ServiceTask leaving) =>
         IsOutdated(leaving) ? _service.TemplateRevision : TemplateFor(leaving);
 
-    /// <summary>It may wait for a lower slot, whose update must therefore not wait for it.</summary>
+    /// <summary>The task may be waiting for a lower slot, so that slot's update must not wait for the task.</summary>
     public bool AwaitsTurn(ServiceTask task) => _plan.IsOrdered && OrderedStart.AwaitsTurn(task);
 
-    /// <summary>Its slot is not through yet: the next one waits for it.</summary>
+    /// <summary>The update of the task's slot is still in progress, and counts against the parallelism.</summary>
     public bool IsMoving(ServiceTask task)
     {
         if (task.Revision != _service.TemplateRevision || FailureAt(task) is not null
@@ -238,35 +245,31 @@ internal sealed class UpdateProgress
             return true;
         if (_standbyTrial?.MayPass(task.Place) == false)
             return true;
-        var rest = Policy.Delay >= Trial || _standbyTrial is not null || IsTried ? Policy.Delay : Trial;
-        return IsNew(task) && task.RunningSince + rest is { } rested && IsAhead(rested);
+        var delay = Policy.Delay >= Trial || _standbyTrial is not null || IsTrialOver ? Policy.Delay : Trial;
+        return IsNew(task) && task.RunningSince + delay is { } delayEnd && IsFuture(delayEnd);
     }
 
-    /// <summary>
-    /// A task of the new template has run for a while; or there is nothing to try, or nobody to look.
-    /// </summary>
-    private bool IsTried => _isTried ??= _status is not { State: UpdateState.Updating } || Monitor < Trial
+    /// <summary>A new task has passed the trial, or no update runs, or the monitor period is shorter.</summary>
+    private bool IsTrialOver => _isTrialOver ??= _status is not { State: UpdateState.Updating } || Monitor < Trial
         || _plan.Wanted.Any(task => IsNew(task) && task.Revision == _service.TemplateRevision
             && task.Status.Serves && task.RunningSince + Trial <= _plan.Now);
 
     private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
         && (TaskEnds.HasFailed(task) || IsGivenUp(task));
 
-    /// <summary>
-    /// The update has failed, and the task that it made does not run: what worked gets its slot back.
-    /// </summary>
+    /// <summary>The update has failed, and its task does not run. The slot returns to the previous template.</summary>
     public bool IsGivenUp(ServiceTask task) =>
         _status is { State: UpdateState.Paused, HasFailed: true, From: not null }
         && task.Revision == _service.TemplateRevision
         && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
         && !_plan.Wanted.Any(other => other.Id != task.Id && other.Place == task.Place);
 
-    /// <summary>Its only node takes no task of the newest template.</summary>
+    /// <summary>The task is bound to a node that accepts no task of the new template.</summary>
     private bool IsHeld(ServiceTask task) => NodeFitness.IsHeld(_plan.State, task)
         || (task.OnlyNode is { } only
             && PlacementFit.ReasonAgainst(_plan.State.Node(only)!, _service.Spec) is not null);
 
-    /// <summary>When a new task failed in the slot, this one or one before it; null when none did.</summary>
+    /// <summary>When this task, or an earlier task of the update in its slot, failed; null if none did.</summary>
     public DateTimeOffset? FailureAt(ServiceTask task)
     {
         if (_began is null || task.Revision != _service.TemplateRevision)
@@ -282,26 +285,32 @@ internal sealed class UpdateProgress
     /// <summary>The <see cref="RestartRecord.UpdateFailedAt"/> of the task's replacement.</summary>
     public DateTimeOffset? FailureToRecord(ServiceTask task) => _retries?.FirstFailure(task) ?? FailureAt(task);
 
-    /// <summary>What becomes of the service when more failed than its policy bears; else nothing.</summary>
+    /// <summary>The changes that pause or roll back the update if it has failed; otherwise empty.</summary>
     public ImmutableArray<Change> Failure()
     {
         if (_began is null || Policy.FailureAction == FailureAction.Continue)
             return [];
-        if (FailureReason() is not { } why)
+        if (FailureReason() is not { } reason)
             return [];
         if (_status!.State == UpdateState.RollbackStarted)
-            return [Becomes(_status.WithMessage($"rollback paused {why}") with { State = UpdateState.RollbackPaused })];
-        if (Policy.FailureAction == FailureAction.Rollback
-            && Revisions.Back(_plan.State, _service, $"update rolled back {why}", _plan.Now) is { IsEmpty: false } back)
-            return back;
-        var paused = _status.WithMessage($"update paused {why}");
-        return [Becomes(paused with { State = UpdateState.Paused, HasFailed = true })];
+        {
+            var pausedRollback = _status.WithMessage($"rollback paused {reason}");
+            return [SetStatus(pausedRollback with { State = UpdateState.RollbackPaused })];
+        }
+        if (Policy.FailureAction == FailureAction.Rollback)
+        {
+            var rollback = Revisions.Back(_plan.State, _service, $"update rolled back {reason}", _plan.Now);
+            if (!rollback.IsEmpty)
+                return rollback;
+        }
+        var paused = _status.WithMessage($"update paused {reason}");
+        return [SetStatus(paused with { State = UpdateState.Paused, HasFailed = true })];
     }
 
     /// <returns>null unless the update has failed</returns>
     private string? FailureReason()
     {
-        if (_missingNode is not null && !IsAhead(_began!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
+        if (_missingNode is not null && !IsFuture(_began!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
             return $"because {_missingNode}";
         if (_status!.State == UpdateState.Updating && _plan.Wanted.Any(HasLostItsPredecessor)
             && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec)))
@@ -309,11 +318,11 @@ internal sealed class UpdateProgress
         var failed = Failed();
         if (failed.Length > 0 && failed.Length > Policy.MaxFailureRatio * _status.Slots)
         {
-            var culprit = LastOf(failed);
+            var lastFailed = LastOf(failed);
             // Members that refuse peers with other settings never become ready one at a time.
-            var mayNeedPeers = Policy.Parallelism > 0 && culprit.RunningSince is null
+            var mayNeedPeers = Policy.Parallelism > 0 && lastFailed.RunningSince is null
                 && !MemberServices.OthersOf(_plan.State, _service).IsEmpty;
-            return $"due to failure or early termination of task {culprit.Id}{Reason(culprit)}"
+            return $"due to failure or early termination of task {lastFailed.Id}{Reason(lastFailed)}"
                 + (mayNeedPeers ? $". {UpdateTogether}" : "");
         }
         if (_status.State == UpdateState.Updating && Policy.Parallelism > 0
@@ -323,7 +332,8 @@ internal sealed class UpdateProgress
         return null;
     }
 
-    /// <summary>It has no node, and the older task that served in its slot has ended. Only a failure restores that.
+    /// <summary>
+    /// The new task finds no node, and the old task in its slot has ended. Only failing the update restores that task.
     /// </summary>
     private bool HasLostItsPredecessor(ServiceTask task) => HeldResources.IsRefused(task) && _upToDate.Is(task)
         && task.Restart is { } restart && _plan.Find(restart.Replaces) is { RunningSince: not null } old
@@ -341,15 +351,19 @@ internal sealed class UpdateProgress
         return _plan.Find(task.Restart.Replaces) ?? task;
     }
 
-    /// <summary>Slots that may get their new task before somebody has said that the first ones do well.</summary>
-    public long RoomForCanary => _status is { IsUnderWay: true, Canary: > 0 and var most }
-        ? most - NewSlots().Count
-        : long.MaxValue;
+    /// <summary>How many more slots may be updated before the canaries are promoted.</summary>
+    public long RoomForCanary =>
+        _status is { IsUnderWay: true, Canary: > 0 } ? _status.Canary - NewSlots().Count : long.MaxValue;
 
-    /// <summary>Its first tasks have run for as long as they are watched, and others are to wait.</summary>
-    private bool IsCanaryDone => _status is { IsUnderWay: true, Canary: > 0 } && NewSlots() is var slots
-        && slots.Count >= CanaryCount && slots.All(task => task.Status.Serves
-            && task.RunningSince + Monitor is { } watched && !IsAhead(watched));
+    /// <summary>All canaries have served for the monitor period, so the update can pause for promotion.</summary>
+    private bool AreCanariesReady()
+    {
+        if (_status is not { IsUnderWay: true, Canary: > 0 })
+            return false;
+        var canaries = NewSlots();
+        return canaries.Count >= CanaryCount && canaries.All(
+            task => task.Status.Serves && task.RunningSince + Monitor is { } monitorEnd && !IsFuture(monitorEnd));
+    }
 
     private int CanaryCount => KeepsOldTasks ? Math.Min(SlotCount, _status!.Canary) : _status!.Canary;
 
@@ -359,7 +373,7 @@ internal sealed class UpdateProgress
     private List<ServiceTask> NewSlots() => _began is null ? [] : [.. _plan.Wanted
         .Where(task => task.Revision == _service.TemplateRevision).DistinctBy(task => task.Place)];
 
-    /// <summary>Says that the update has come to its end; null while it has not, or there is nothing to say.</summary>
+    /// <summary>The change that completes the update, or pauses it for promotion; null if neither is due.</summary>
     public Change? End()
     {
         if (_status is not { IsUnderWay: true })
@@ -373,16 +387,16 @@ internal sealed class UpdateProgress
         var isUnverified = _plan.State.AwaitsVerification(_service);
         if (isUnverified && QuotaHeadroom.MaxReplicas(_plan.State, _service) > 0)
             return null; // the autoscaler starts a task
-        // Who was to follow has failed, and the update was to go on all the same.
+        // If the policy tolerates failures, slots whose new task has failed do not delay the completion.
         var failed = Failed();
         var stuck = Successors().Values.Where(task => Restarts.IsLast(_plan.State, task)).Concat(failed)
             .Select(task => task.Place).ToHashSet();
-        if (_plan.Wanted.Any(task => IsOnItsWay(task) && !stuck.Contains(task.Place)))
-            return IsCanaryDone ? Becomes(AwaitingPromotion(_status)) : null;
-        var watched = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
-        if (watched is { } until && IsAhead(until))
+        if (_plan.Wanted.Any(task => IsUnfinished(task) && !stuck.Contains(task.Place)))
+            return AreCanariesReady() ? SetStatus(AwaitingPromotion(_status)) : null;
+        var monitorEnd = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
+        if (monitorEnd is { } until && IsFuture(until))
             return null;
-        return Becomes(Completed(_status, failed, isUnverified) with
+        return SetStatus(Completed(_status, failed, isUnverified) with
         {
             State = _status.State == UpdateState.Updating ? UpdateState.Completed : UpdateState.RollbackCompleted,
             CompletedAt = _plan.Now,
@@ -404,9 +418,9 @@ internal sealed class UpdateProgress
             return status.WithMessage(
                 $"{done}, but was not verified: the namespace's quota allows no task", UpdateReason.Unverified);
         var isPromoted = status.Reason == UpdateReason.CanaryPromoted;
-        // A failed update has no way back any more; why it failed is still to be read.
-        var hasNoWayBack = _service.PreviousRevision is null && status.Reason != UpdateReason.Requested;
-        if (hasNoWayBack || (isPromoted && failed.Length == 0))
+        // After an automatic rollback, the message keeps the reason for the failure.
+        var wasRolledBack = _service.PreviousRevision is null && status.Reason != UpdateReason.Requested;
+        if (wasRolledBack || (isPromoted && failed.Length == 0))
             return status.WithMessage($"{done}: {status.Message}", isPromoted ? status.Reason : UpdateReason.None);
         return status.WithMessage(failed.Length == 0
             ? done
@@ -417,29 +431,37 @@ internal sealed class UpdateProgress
         Coverage.ReasonAgainstRunning(_plan.State, task, _service.Spec) is not null
         && PlacementFit.Allows(_plan.State.Node(task.OnlyNode!.Value)!, _plan.State.SpecOf(task));
 
-    /// <summary>Made by this update, or since it began.</summary>
+    /// <summary>The task was created after the update began.</summary>
     private bool IsNew(ServiceTask task) => _began is { } began && task.Meta.CreatedAt >= began;
 
     private bool HasFailed(ServiceTask task)
     {
         if (task.Status.Serves || task.Status.State == TaskState.Orphaned)
             return false;
+        var hasOutlastedMonitor = task.Meta.UpdatedAt - task.RunningSince >= Monitor;
         // A pod that restarts in place never ends.
-        if (task is { Status.Restarts: > 0, Suspension: null } && !(task.Meta.UpdatedAt - task.RunningSince >= Monitor))
+        if (task is { Status.Restarts: > 0, Suspension: null } && !hasOutlastedMonitor)
             return true;
         if (task.Status.State.IsTerminal())
-            return TaskEnds.Counts(task) && !(task.Meta.UpdatedAt - task.RunningSince >= Monitor)
+            return TaskEnds.Counts(task) && !hasOutlastedMonitor
                 && !(task.Status.State == TaskState.Complete && Restarts.IsLast(_plan.State, task));
-        // A prepared task waits for the managers' word, which comes when the one before it has stopped.
+        // A prepared task may start only after its predecessor has stopped, so it fails only if that takes too long.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return _stopping.Value.TryGetValue(task.Place, out var former) && !IsAhead(former.Meta.UpdatedAt
+            return _stopping.Value.TryGetValue(task.Place, out var former) && !IsFuture(former.Meta.UpdatedAt
                 + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
                 + ServiceOptions.UpdateDeadline.Of(_service.Spec));
-        var start = task.Status.State == TaskState.Running ? task.Meta.UpdatedAt // since then it is not ready
-            : _plan.IsOrdered && OrderedStart.IsFirst(task) ? task.Meta.UpdatedAt // not its wait for lower slots
-            : task.Restart is { } restart && restart.NotBefore > task.Meta.CreatedAt ? restart.NotBefore
+        var start = UnreadySince(task);
+        return !IsFuture((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+    }
+
+    /// <summary>The start of the task's deadline. Restart delays and waits for lower slots do not count.</summary>
+    private DateTimeOffset UnreadySince(ServiceTask task)
+    {
+        if (task.Status.State == TaskState.Running || (_plan.IsOrdered && OrderedStart.IsFirst(task)))
+            return task.Meta.UpdatedAt;
+        return task.Restart is { } restart && restart.NotBefore > task.Meta.CreatedAt
+            ? restart.NotBefore
             : task.Meta.CreatedAt;
-        return !IsAhead((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
     }
 
     private string Reason(ServiceTask task) => task.Status switch
@@ -451,21 +473,22 @@ internal sealed class UpdateProgress
         _ => "",
     };
 
-    /// <summary>A task that has ended is through with it only when no other one follows.</summary>
-    private bool IsOnItsWay(ServiceTask task) =>
+    /// <summary>The slot's update is incomplete. A task that has ended is complete if it is not restarted.</summary>
+    private bool IsUnfinished(ServiceTask task) =>
         !IsHeld(task)
         && (!_upToDate.Is(task)
             || (!task.Status.Serves && !Restarts.IsLast(_plan.State, task)));
 
-    private bool IsAhead(DateTimeOffset moment)
+    /// <summary>If the time is in the future, also requests a reconciliation for it.</summary>
+    private bool IsFuture(DateTimeOffset time)
     {
-        if (moment <= _plan.Now)
+        if (time <= _plan.Now)
             return false;
-        _plan.WakeAt(moment);
+        _plan.WakeAt(time);
         return true;
     }
 
-    private Change Becomes(UpdateStatus status) => Change.Update(_service with
+    private Change SetStatus(UpdateStatus status) => Change.Update(_service with
     {
         Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = Formats.ToStore(status, _plan.State.Level),
     });

@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Carries out the deployments of stacks, and records the changes that other commands make to them.</summary>
+/// <summary>Runs stack deployments, and records other commands' changes. Keys are <c>NAMESPACE/STACK</c>.</summary>
 public sealed class DeploymentController : IController
 {
     /// <summary>Docker's client changes a stack with many requests, which should become one revision.</summary>
     internal static readonly TimeSpan Gathering = TimeSpan.FromSeconds(1);
 
-    /// <summary>By key: when a change of the stack is due to be recorded; null until the next decision.</summary>
+    /// <summary>When each stack's unrecorded changes are due to be recorded; null until the next decision.</summary>
     private readonly Dictionary<string, DateTimeOffset?> _unrecorded = new(StringComparer.Ordinal);
 
     public string Name => "deployments";
@@ -28,20 +28,7 @@ public sealed class DeploymentController : IController
             all.ForEach(key => _unrecorded.TryAdd(key, null));
             return all;
         }
-        var keys = new HashSet<string>(StringComparer.Ordinal);
-        var services = new HashSet<ServiceId>();
-        foreach (var changed in change.Keys)
-            if (changed.Table == Table.StackRevisions)
-                keys.Add(KeyOf(state.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)
-                    ?? before.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)) ?? "");
-            else if (changed.Table != Table.Tasks)
-                services.Add(new(changed.Key));
-            else if ((state.Task(new(changed.Key)) ?? before.Task(new(changed.Key))) is { } task)
-                services.Add(task.ServiceId);
-        foreach (var id in services)
-            keys.UnionWith(Affected(before.Service(id), state.Service(id), state));
-        keys.Remove("");
-        return keys;
+        return StacksChangedBy(change.Keys.Value, state, before);
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)
@@ -72,6 +59,26 @@ public sealed class DeploymentController : IController
         _ => null,
     };
 
+    private HashSet<string> StacksChangedBy(
+        ImmutableArray<ChangedKey> changes, StateSnapshot state, StateSnapshot before)
+    {
+        var keys = new HashSet<string>(StringComparer.Ordinal);
+        var services = new HashSet<ServiceId>();
+        foreach (var changed in changes)
+            if (changed.Table == Table.StackRevisions)
+                keys.Add(KeyOf(state.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)
+                    ?? before.All(StoredKinds.StackRevisions).GetValueOrDefault(changed.Key)) ?? "");
+            else if (changed.Table != Table.Tasks)
+                services.Add(new(changed.Key)); // autoscaler rows have the key of their service
+            else if ((state.Task(new(changed.Key)) ?? before.Task(new(changed.Key))) is { } task)
+                services.Add(task.ServiceId);
+        foreach (var id in services)
+            keys.UnionWith(Affected(before.Service(id), state.Service(id), state));
+        keys.Remove("");
+        return keys;
+    }
+
+    /// <summary>A new service revision must be recorded. Other changes matter only during a deployment.</summary>
     private List<string> Affected(Service? old, Service? service, StateSnapshot state)
     {
         List<string> keys = [.. new[] { KeyOf(old), KeyOf(service) }.OfType<string>()];

@@ -5,14 +5,17 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>The life cycle of a <see cref="Deployment"/>. Pure.</summary>
-/// <remarks>Each state is the view of the stack's namespace.</remarks>
+/// <summary>
+/// The state machine of a stack's <see cref="Deployment"/>: Running, then Pruning and Succeeded, or Failed, or
+/// Superseded by a newer one. An external revision records changes by other commands. Pure.
+/// </summary>
+/// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 internal static class DeploymentLifecycle
 {
     /// <summary>For conditions whose change triggers no decision, such as the end of a restore.</summary>
     private static readonly TimeSpan Poll = TimeSpan.FromSeconds(5);
 
-    /// <summary>Whether a deployment has yet to see the service become ready.</summary>
+    /// <summary>Whether an active deployment waits for the service to become ready.</summary>
     public static bool Await(StateSnapshot state, Service service) => StackObjects.StackOf(service) is { } stack
         && new StackRevisions(state.In(service.Namespace), stack).Active
             .Any(revision => revision.Deployment!.Services.Contains(service.Spec.Name));
@@ -32,20 +35,19 @@ internal static class DeploymentLifecycle
         return new([], wakeAt);
     }
 
-    /// <summary>Adds a revision if other commands have changed the stack, and deletes the history of a removed one.
-    /// </summary>
+    /// <summary>Adds a revision if other commands have changed the stack. Deletes a removed stack's history.</summary>
     public static ImmutableArray<Change> RecordChanges(ReconcileContext context, string stack)
     {
         var (state, objects) = (context.State, new StackObjects(context.State, stack));
         var history = new StackRevisions(state, stack);
         if (stack == StackLabels.Applied || history.Open is not null)
             return [];
-        if (objects.Services.FirstOrDefault() is not { } any)
+        if (objects.Services.FirstOrDefault() is not { } anyService)
             return objects.All.Any() ? [] : [.. StackRetention.Delete(state, stack, history.All)];
         if (!history.HasExternalChanges)
             return [];
         // A stack that is being removed must not get a new history.
-        return [Change.Require(any), .. history.Store(WithPresentState(context, history))];
+        return [Change.Require(anyService), .. history.Store(WithPresentState(context, history))];
     }
 
     /// <summary>Brings the history up to date, before a deployment or rollback changes the stack.</summary>
@@ -54,7 +56,7 @@ internal static class DeploymentLifecycle
         var history = new StackRevisions(context.State, stack);
         var next = WithPresentState(context, history).ConvertAll(revision =>
             revision.Deployment?.State == DeploymentState.Running
-                ? After(revision, DeploymentProgress.Of(context, revision))
+                ? ApplyStatus(revision, DeploymentProgress.Of(context, revision))
                 : revision);
         return [.. history.Store(next)];
     }
@@ -68,9 +70,8 @@ internal static class DeploymentLifecycle
         return StateStore.After(state, new() { Changes = Settle(context, stack) }, out _)!.In(state.Scope!);
     }
 
-    /// <summary>Records a deployment or rollback whose changes the state has. It must follow <see cref="Settle"/>.
-    /// </summary>
-    /// <param name="request">with a deployment, and without a number and objects</param>
+    /// <summary>Records a deployment or rollback that is already applied. Call <see cref="Settle"/> first.</summary>
+    /// <param name="request">the new revision with its deployment, but without its number and objects</param>
     public static (ulong Number, ImmutableArray<Change> Changes) Start(ReconcileContext context, StackRevision request)
     {
         var state = context.State;
@@ -86,20 +87,17 @@ internal static class DeploymentLifecycle
                 return (newest.Number, []);
         }
         if (started.Deployment!.Services.IsEmpty)
-            started = After(started, RolloutStatus.Ready);
-        next = next.ConvertAll(revision => revision.Deployment is { IsActive: true } earlier
-            && (!earlier.Removals.IsEmpty || earlier.Services.Intersect(deployment.Services).Any())
-                ? Superseded(revision, started.Number)
-                : revision);
+            started = ApplyStatus(started, RolloutStatus.Ready);
+        next = next.ConvertAll(old => ConflictsWith(old, deployment) ? Superseded(old, started.Number) : old);
         return (started.Number, [.. history.Store([.. next, started])]);
     }
 
-    /// <summary>For a state without a submission. Its changes since the last success must become ready.</summary>
+    /// <summary>Adds a deployment that waits for the services that changed since the last success.</summary>
     public static StackRevision Tracked(StackRevision present, IEnumerable<StackRevision> earlier, DateTimeOffset now)
     {
-        var proven = (earlier.LastOrDefault(one => one.HasSucceeded)?.Services ?? [])
-            .ToDictionary(one => one.Spec.Name, one => one.Spec, StringComparer.Ordinal);
-        var changed = present.Services.Select(one => one.Spec)
+        var proven = (earlier.LastOrDefault(item => item.HasSucceeded)?.Services ?? [])
+            .ToDictionary(item => item.Spec.Name, item => item.Spec, StringComparer.Ordinal);
+        var changed = present.Services.Select(item => item.Spec)
             .Where(spec => !proven.TryGetValue(spec.Name, out var old) || !StackObjects.AreSame(old, spec));
         return present with
         {
@@ -107,27 +105,32 @@ internal static class DeploymentLifecycle
         };
     }
 
+    /// <summary>The revision's deployment is active, and prunes objects or shares a service with the new one.</summary>
+    private static bool ConflictsWith(StackRevision revision, Deployment deployment) =>
+        revision.Deployment is { IsActive: true } earlier
+        && (!earlier.Removals.IsEmpty || earlier.Services.Intersect(deployment.Services).Any());
+
     private static Decision Advance(ReconcileContext context, StackRevisions history, StackRevision revision)
     {
         var deployment = revision.Deployment!;
-        // The version of a client that sends its changes one by one may need the pruned objects.
+        // A newer revision, from a client that sends its changes one by one, may need the objects to be pruned.
         if (!deployment.Removals.IsEmpty
-            && history.All.FirstOrDefault(one => one.Number > revision.Number && !one.IsExternal) is { } newer)
-            return Becomes(Superseded(revision, newer.Number));
+            && history.All.FirstOrDefault(item => item.Number > revision.Number && !item.IsExternal) is { } newer)
+            return Updated(Superseded(revision, newer.Number));
         if (deployment.State == DeploymentState.Pruning)
             return new(Pruning.Next(context, revision), null);
         var status = DeploymentProgress.Of(context, revision);
         if (status.Stage == RolloutStage.Replaced && history.Newest != revision && !history.HasExternalChanges)
-            return Becomes(Superseded(revision, history.Newest!.Number));
-        var next = After(revision, status);
+            return Updated(Superseded(revision, history.Newest!.Number));
+        var next = ApplyStatus(revision, status);
         return ReferenceEquals(next, revision)
             ? new(Pruning.ToUnblock(context, revision), status.WakeAt)
-            : Becomes(next);
+            : Updated(next);
 
-        static Decision Becomes(StackRevision next) => new([Change.Update(next)], null);
+        static Decision Updated(StackRevision next) => new([Change.Update(next)], null);
     }
 
-    private static StackRevision After(StackRevision revision, RolloutStatus status)
+    private static StackRevision ApplyStatus(StackRevision revision, RolloutStatus status)
     {
         var deployment = revision.Deployment!;
         var afterReady = deployment.Removals.IsEmpty ? DeploymentState.Succeeded : DeploymentState.Pruning;
@@ -149,7 +152,7 @@ internal static class DeploymentLifecycle
         Deployment = revision.Deployment! with { State = DeploymentState.Superseded, Successor = successor },
     };
 
-    /// <summary>A submission that wants an object which the newest one prunes has recorded that object.</summary>
+    /// <summary>Both revisions have the same objects, and the new one needs none that the newest one prunes.</summary>
     private static bool IsRepeatedBy(StackRevision newest, StackRevision started, StateSnapshot state)
     {
         var present = started;
@@ -164,6 +167,7 @@ internal static class DeploymentLifecycle
         return StackRevisions.HaveSameObjects(newest, present);
     }
 
+    /// <summary>Merges a repeated deployment into the newest revision, instead of adding a revision.</summary>
     private static StackRevision Repeated(StackRevision newest, StackRevision started)
     {
         var deployment = started.Deployment! with { WasReady = newest.HasSucceeded };
@@ -174,26 +178,31 @@ internal static class DeploymentLifecycle
                 Services = [.. active.Services.Union(deployment.Services)],
                 Removals = [.. active.Removals.Union(deployment.Removals)],
             };
-        var names = newest.Services.Select(one => one.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        var names = newest.Services.Select(item => item.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return newest with
         {
             HasFailed = false, Deployment = deployment, BuiltImages = started.BuiltImages,
-            Services = started.Services.RemoveAll(one => !names.Contains(one.Spec.Name)),
+            Services = started.Services.RemoveAll(item => !names.Contains(item.Spec.Name)),
         };
     }
 
     /// <summary>The stored deployment already has the outcome that the repeated one would get.</summary>
-    private static bool IsRedundant(ReconcileContext context, StackRevision newest, StackRevision repeated) =>
-        newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true }
-            ? repeated.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(repeated.BuiltImages)
-                && DeploymentProgress.Of(context, repeated).Stage == RolloutStage.Ready
-            : Canonical.Same(newest with { Services = [] }, repeated with { Services = [] })
-                && newest.Services.Select(WithoutSpec).SequenceEqual(repeated.Services.Select(WithoutSpec));
+    private static bool IsRedundant(ReconcileContext context, StackRevision newest, StackRevision repeated)
+    {
+        if (newest.Deployment is { State: DeploymentState.Succeeded, Warnings.IsEmpty: true })
+            return repeated.Deployment!.Removals.IsEmpty && newest.BuiltImages.SequenceEqual(repeated.BuiltImages)
+                && DeploymentProgress.Of(context, repeated).Stage == RolloutStage.Ready;
+        return Canonical.Same(newest with { Services = [] }, repeated with { Services = [] })
+            && newest.Services.Select(WithoutSpec).SequenceEqual(repeated.Services.Select(WithoutSpec));
+    }
 
     private static (ulong, string, string?) WithoutSpec(RecordedService service) =>
         (service.Revision, service.RegistryAuth, service.RolledBackImage);
 
-    /// <summary>The closed revisions, and one for the present state if they lack it.</summary>
+    /// <summary>
+    /// The closed revisions, plus an external one if the current state differs. That one replaces the last external
+    /// revision if it is still being deployed and its services are unchanged.
+    /// </summary>
     private static List<StackRevision> WithPresentState(ReconcileContext context, StackRevisions history)
     {
         var next = history.WithPresentState(context.Now);
@@ -211,14 +220,14 @@ internal static class DeploymentLifecycle
     }
 
     private static bool Extends(StackRevision present, StackRevision last) => last.Services
-        .Where(one => last.Deployment!.Services.Contains(one.Spec.Name)).All(one => present.Services.Any(
-            other => other.Spec.Name == one.Spec.Name && TemplateIdentity.AreSameVersion(one.Spec, other.Spec)));
+        .Where(old => last.Deployment!.Services.Contains(old.Spec.Name)).All(old => present.Services.Any(
+            now => now.Spec.Name == old.Spec.Name && TemplateIdentity.AreSameVersion(old.Spec, now.Spec)));
 
     private static string AuthorOf(StateSnapshot state, StackRevision? last, StackRevision present)
     {
-        var known = (last?.Services ?? []).Select(one => (one.Spec.Name, one.Revision));
-        return present.Services.ExceptBy(known, one => (one.Spec.Name, one.Revision))
-            .Select(one => state.Revision(state.ServiceNamed(one.Spec.Name)!.Id, one.Revision))
+        var known = (last?.Services ?? []).Select(item => (item.Spec.Name, item.Revision));
+        return present.Services.ExceptBy(known, item => (item.Spec.Name, item.Revision))
+            .Select(item => state.Revision(state.ServiceNamed(item.Spec.Name)!.Id, item.Revision))
             .MaxBy(revision => revision?.Meta.CreatedAt)?.MadeBy ?? "";
     }
 }

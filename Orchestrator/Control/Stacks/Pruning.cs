@@ -12,11 +12,11 @@ namespace Orchestrator.Control.Stacks;
 /// Removes the objects that a deployment prunes. Old tasks serve during an update, and after a failed one, and may call
 /// any of them. Pruning therefore waits until the deployment's services are ready. Pure.
 /// </summary>
-/// <remarks>Each state is the view of the stack's namespace.</remarks>
+/// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 internal static class Pruning
 {
     /// <summary>False if the last deployment has succeeded, and this one changes no remaining service.</summary>
-    /// <param name="services">the names of those that the deployment describes</param>
+    /// <param name="services">the names of the services that the deployment describes</param>
     public static bool MustWaitFor(
         StateSnapshot before, StateSnapshot after, string stack, IEnumerable<string> services) =>
         new StackRevisions(before, stack).Newest is { HasSucceeded: false, IsExternal: false }
@@ -25,15 +25,16 @@ internal static class Pruning
             before.Service(service.Id)?.Revision != service.Revision
             || service.UpdateStatus is { IsUnderWay: true } or { IsPaused: true });
 
-    /// <summary>Whether a service must go at once, because another one takes its data or a host port.</summary>
+    /// <summary>Whether a service must be removed at once, because another one takes its data or a host port.</summary>
     public static bool MustPrecede(StateSnapshot before, StateSnapshot after, Service pruned) =>
         after.Services.Values.Where(next => before.Service(next.Id)?.Revision != next.Revision).Any(next =>
         {
             var old = before.Service(next.Id)?.Spec;
             var gained = DataOf(next.Spec).Except(DataOf(old)).ToList();
-            return DataOf(pruned.Spec).Any(source => gained.Exists(other => MountSources.Overlap(source, other)))
-                || HostPortsOf(next.Spec).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned.Spec)).Any()
-                || (old is null && UsesHostNetwork(next.Spec) && UsesHostNetwork(pruned.Spec));
+            if (DataOf(pruned.Spec).Any(source => gained.Exists(other => MountSources.Overlap(source, other))))
+                return true;
+            var takesPort = HostPortsOf(next.Spec).Except(HostPortsOf(old)).Intersect(HostPortsOf(pruned.Spec)).Any();
+            return takesPort || (old is null && UsesHostNetwork(next.Spec) && UsesHostNetwork(pruned.Spec));
         });
 
     /// <summary>The volumes and host paths that the tasks can write to.</summary>
@@ -41,7 +42,7 @@ internal static class Pruning
         .Where(mount => mount is { ReadOnly: false, Source.Length: > 0 } && !mount.IsScratch())
         .Select(mount => Path.TrimEndingDirectorySeparator(mount.Source));
 
-    /// <summary>Removes a service early if its tasks leave no room on the nodes for those of the deployment.</summary>
+    /// <summary>Removes pruned services early if the deployment's tasks cannot be placed while they run.</summary>
     public static ImmutableArray<Change> ToUnblock(ReconcileContext context, StackRevision revision)
     {
         var (state, deployment) = (context.State, revision.Deployment!);
@@ -52,23 +53,32 @@ internal static class Pruning
         {
             ServiceTask[] refused = [.. state.TasksOf(service.Id).Values
                 .Where(task => task.Desired <= TaskState.Complete && HeldResources.IsRefused(task))];
-            if (refused.Length == 0 || !Fits(pruned) || Fits([]))
+            if (refused.Length == 0 || BlockersOf(context, refused, pruned) is not { } blockers)
                 continue;
-            var needed = pruned.ToList();
-            foreach (var one in pruned)
-                if (Fits(needed.FindAll(other => other != one)))
-                    needed.Remove(one);
-            return MustWait(state, revision) ? [] : [Change.Require(revision), .. Remove(context, needed)];
-
-            // Tasks that are stopping release their resources without a further removal.
-            bool Fits(List<Service> removed) => HeldResources.Placeable(
-                state.Unscoped, context.Now, refused, removed.SelectMany(one => state.TasksOf(one.Id).Values)
-                    .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
+            return MustWait(state, revision) ? [] : [Change.Require(revision), .. Remove(context, blockers)];
         }
         return [];
     }
 
-    /// <summary>Removes the next objects, or ends the deployment. Empty while it has to wait.</summary>
+    /// <returns>a minimal set of services whose removal lets a task fit; null if that is useless or needless</returns>
+    private static List<Service>? BlockersOf(ReconcileContext context, ServiceTask[] refused, List<Service> pruned)
+    {
+        var state = context.State;
+        if (!FitsWithout(pruned) || FitsWithout([]))
+            return null;
+        var blockers = pruned.ToList();
+        foreach (var candidate in pruned)
+            if (FitsWithout(blockers.FindAll(other => other != candidate)))
+                blockers.Remove(candidate);
+        return blockers;
+
+        // Tasks that are stopping release their resources without a further removal.
+        bool FitsWithout(List<Service> removed) => HeldResources.Placeable(
+            state.Unscoped, context.Now, refused, removed.SelectMany(service => state.TasksOf(service.Id).Values)
+                .Union(state.Tasks.Values.Where(task => RollingUpdate.IsStopping(state, task)))).Count > 0;
+    }
+
+    /// <summary>Removes the next unused objects, services first, or ends the deployment. Empty while waiting.</summary>
     public static ImmutableArray<Change> Next(ReconcileContext context, StackRevision revision)
     {
         var state = context.State;
@@ -77,19 +87,19 @@ internal static class Pruning
             return [];
         var inUse = new InUse(state);
         var pruned = remaining.Select(value => value.Key).ToHashSet(StringComparer.Ordinal);
-        var isFree = remaining.ToLookup(value => value switch
+        var byIsUnused = remaining.ToLookup(value => value switch
         {
             Service service => inUse.ServicesOf(service).All(user => pruned.Contains(user.Key)),
             TaskFile file => !FileVersions.Of(state, file).Any(inUse.IsUsed),
             _ => true,
         });
-        if (isFree[true].OfType<Service>().ToList() is [_, ..] services)
+        if (byIsUnused[true].OfType<Service>().ToList() is [_, ..] services)
             return [Change.Require(revision), .. Remove(context, services)];
-        if (isFree[true].FirstOrDefault() is { } next)
+        if (byIsUnused[true].FirstOrDefault() is { } next)
             return [Change.Require(revision), .. Remove(context, next)];
         var deployment = revision.Deployment! with
         {
-            State = DeploymentState.Succeeded, Warnings = [.. isFree[false].Select(WarningFor)],
+            State = DeploymentState.Succeeded, Warnings = [.. byIsUnused[false].Select(WarningFor)],
         };
         return [Change.Update(revision with { Deployment = deployment })];
     }
@@ -131,5 +141,5 @@ internal static class Pruning
         .Select(port => (port.Protocol, port.Published));
 
     private static bool UsesHostNetwork(ServiceSpec spec) =>
-        spec.Template.Networks.Any(joined => joined.Network == NodeNetworks.Host);
+        spec.Template.Networks.Any(attachment => attachment.Network == NodeNetworks.Host);
 }

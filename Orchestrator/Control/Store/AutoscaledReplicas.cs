@@ -2,11 +2,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>The spec of an autoscaled service holds only its initial count. Read the count in effect from here.
-/// </summary>
+/// <summary>The effective replica count. The spec of an autoscaled service holds only its initial count.</summary>
 public static class AutoscaledReplicas
 {
-    /// <summary>Null unless the service is autoscaled. An older version stores the label without knowing it.</summary>
+    /// <summary>Null unless the service is autoscaled. Older versions store the label, but ignore it.</summary>
     public static AutoscalePolicy? PolicyOf(this StateSnapshot state, Service service) =>
         state.Level < Formats.Usage ? null : AutoscaleOptions.Of(service.Spec);
 
@@ -24,14 +23,18 @@ public static class AutoscaledReplicas
         With(service.Spec, state.ReplicasOf(service));
 
     /// <summary>
-    /// The spec to store. While autoscaling stays on, the stored count never changes, so that no deploy is a change
-    /// only because of its count.
+    /// The spec to store. While autoscaling stays on, the stored count never changes, so that a deployment with only
+    /// a different count changes nothing.
     /// </summary>
     /// <param name="old">null for a new service</param>
-    public static ServiceSpec ToStore(StateSnapshot state, Service? old, ServiceSpec spec, bool isRollback = false) =>
-        state.Level < Formats.Usage || AutoscaleOptions.Of(spec) is not { } policy ? spec
-        : old is not null && state.PolicyOf(old) is not null ? With(spec, old.Spec.Mode.Replicas)
-        : With(spec, policy.Clamp((isRollback ? old!.Spec : spec).Mode.Replicas));
+    public static ServiceSpec ToStore(StateSnapshot state, Service? old, ServiceSpec spec, bool isRollback = false)
+    {
+        if (state.Level < Formats.Usage || AutoscaleOptions.Of(spec) is not { } policy)
+            return spec;
+        if (old is not null && state.PolicyOf(old) is not null)
+            return With(spec, old.Spec.Mode.Replicas);
+        return With(spec, policy.Clamp((isRollback ? old!.Spec : spec).Mode.Replicas));
+    }
 
     private static ServiceSpec With(ServiceSpec spec, ulong replicas) =>
         replicas == spec.Mode.Replicas ? spec : spec with { Mode = spec.Mode with { Replicas = replicas } };

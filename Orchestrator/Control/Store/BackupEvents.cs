@@ -34,17 +34,20 @@ internal static class BackupEvents
     {
         var old = batch.Before.All(StoredKinds.BackupPolicies).GetValueOrDefault(change.Key);
         var next = (BackupPolicy?)change.Value;
-        if ((old is null ? next : next is null ? old : null) is { } policy
-            && Of(policy.Namespace, policy.Volume) is var named)
+        var isUpdate = old is not null && next is not null;
+        if (!isUpdate && (old ?? next) is { } policy)
+        {
+            var named = Of(policy.Namespace, policy.Volume);
             batch.Add(Table.BackupPolicies, old is null ? "create" : "remove", named["name"], named);
+        }
         foreach (var attributes in (next?.Overdue ?? []).Except(old?.Overdue ?? []).Select(v => Of(next!.Namespace, v)))
             batch.Add(Table.BackupRuns, "overdue", attributes["name"], attributes);
     }
 
-    private static Attributes Of(string space, string volume)
+    private static Attributes Of(string ns, string volume)
     {
         var attributes = StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume);
-        return space.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, space);
+        return ns.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, ns);
     }
 
     private static string Shortened(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] + "…" : text;

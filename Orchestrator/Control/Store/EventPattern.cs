@@ -7,10 +7,10 @@ public static class EventPattern
 
     private static readonly string[] Kinds = [.. StoredKinds.WithEvents.Select(kind => kind.Name)];
 
-    public static bool Fits(string pattern, ClusterEvent one)
+    public static bool Fits(string pattern, ClusterEvent clusterEvent)
     {
         var (kind, action) = Split(pattern);
-        return (kind == Any || kind == one.Type) && (action == Any || action == one.Action);
+        return (kind == Any || kind == clusterEvent.Type) && (action == Any || action == clusterEvent.Action);
     }
 
     /// <returns>why the pattern can never match; null if it is valid</returns>
@@ -30,7 +30,9 @@ public static class EventPattern
     private static string Hint(string typed, string[] known) =>
         Suggestions.DidYouMean(typed, known) is { } hint ? $". {hint}" : "";
 
-    private static (string Kind, string Action) Split(string pattern) => pattern.IndexOf('.') is var dot and >= 0
-        ? (pattern[..dot], pattern[(dot + 1)..])
-        : (pattern, Any);
+    private static (string Kind, string Action) Split(string pattern)
+    {
+        var dot = pattern.IndexOf('.');
+        return dot >= 0 ? (pattern[..dot], pattern[(dot + 1)..]) : (pattern, Any);
+    }
 }

@@ -25,12 +25,12 @@ internal enum RouteConflictKind
 internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, IStoreObject Other);
 
 /// <summary>
-/// Finds services by their routes and by the secrets of their domains, and decides whether routes conflict. The API
-/// calls it for the message, and apply calls it again, so that concurrent writes cannot both succeed.
+/// Finds services by their routes and by the secrets of their domains, and detects route conflicts. The API checks
+/// first, for the error message. The state machine checks again, so that concurrent writes cannot both succeed.
 /// </summary>
 /// <remarks>
-/// Each claim ends in its owner's key and so excludes nobody: older versions stored these labels without checking them,
-/// and such a state must still load.
+/// Each claim (an entry in the store's index) ends in its owner's key, and so enforces no uniqueness: older versions
+/// stored these labels without checking them, and such a state must still load.
 /// </remarks>
 /// <param name="find">looks an object up in the whole state</param>
 internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)
@@ -43,7 +43,7 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
     public static bool HasRoutes(StateSnapshot state) => state.Claims.StartingWith(Routes).Any();
 
     /// <summary>The prefix of the claims of the services whose domains use the secret.</summary>
-    public static string OnSecret(string space, string name) => $"route-secret/{space}/{name.ToLowerInvariant()}/";
+    public static string OnSecret(string ns, string name) => $"route-secret/{ns}/{name.ToLowerInvariant()}/";
 
     public static IEnumerable<string> ClaimsOf(Service service)
     {
@@ -57,11 +57,16 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
     }
 
     /// <summary>Only these changes are checked, so that a stored conflict does not block all other updates.</summary>
-    public static bool IsAffected(Service? old, Service service, GatewayPlacement gateway) =>
-        (GatewayPorts.CollisionOf(service, gateway) > 0 && (old is null || GatewayPorts.CollisionOf(old, gateway) == 0))
-        || (GatewayOptions.Domains.IsSet(service.Spec) && (old is null
-            || Differs(GatewayOptions.Domains, old, service) || Differs(GatewayOptions.Redirects, old, service)
-            || Differs(GatewayOptions.Tls, old, service)));
+    public static bool IsAffected(Service? old, Service service, GatewayPlacement gateway)
+    {
+        var collides = GatewayPorts.CollisionOf(service, gateway) > 0;
+        if (collides && (old is null || GatewayPorts.CollisionOf(old, gateway) == 0))
+            return true;
+        if (!GatewayOptions.Domains.IsSet(service.Spec))
+            return false;
+        return old is null || Differs(GatewayOptions.Domains, old, service)
+            || Differs(GatewayOptions.Redirects, old, service) || Differs(GatewayOptions.Tls, old, service);
+    }
 
     /// <summary>Any service with a domain; null if there is none.</summary>
     public Service? AnyOwner() => Owners(Routes).FirstOrDefault();
@@ -82,29 +87,30 @@ internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, I
         HttpRoute[] routes = [.. GatewayOptions.RoutesOf(service.Spec)];
         if (routes.Length == 0)
             return null;
-        // Namespaces first: the other conflicts name the owner.
-        return routes.Select(route => route.Host).Distinct().Select(host => ConflictOfHost(service, host))
-                .OfType<RouteConflict>().MinBy(conflict => conflict.Kind)
-            ?? routes.SelectMany(
-                route => Owners(OnRoute(route.Host, route.Path), service),
-                (route, other) => new RouteConflict(RouteConflictKind.SameRoute, GatewayOptions.NameOf(route), other))
-                .FirstOrDefault()
-            ?? PublishersOf(gateway).Where(other => other.Key != service.Key)
-                .Select(other => new RouteConflict(RouteConflictKind.PortPublished, "", other)).FirstOrDefault();
+        // Namespace conflicts come first, because the other conflicts reveal the owner's name.
+        var hostConflict = routes.Select(route => route.Host).Distinct().Select(host => ConflictOfHost(service, host))
+            .OfType<RouteConflict>().MinBy(conflict => conflict.Kind);
+        if (hostConflict is not null)
+            return hostConflict;
+        foreach (var own in routes)
+            if (Owners(OnRoute(own.Host, own.Path), service).FirstOrDefault() is { } owner)
+                return new(RouteConflictKind.SameRoute, GatewayOptions.NameOf(own), owner);
+        return PublishersOf(gateway).Where(other => other.Key != service.Key)
+            .Select(other => new RouteConflict(RouteConflictKind.PortPublished, "", other)).FirstOrDefault();
     }
 
     private RouteConflict? ConflictOfHost(Service service, string host)
     {
-        // The services of a host agree with each other, so one of them represents all.
-        var sharer = Owners(OnHost(host), service).FirstOrDefault();
+        // All services of a host have the same namespace and TLS mode, so checking one is enough.
+        var peer = Owners(OnHost(host), service).FirstOrDefault();
         var overlapping = !host.Contains('.') ? []
             : Owners(DomainName.IsWildcard(host) ? OnParent(host) : $"{OnParent(host)}*/", service);
-        if (overlapping.Prepend(sharer).FirstOrDefault(other => other is not null
+        if (overlapping.Prepend(peer).FirstOrDefault(other => other is not null
             && other.Namespace != service.Namespace) is { } foreign)
             return new(RouteConflictKind.OtherNamespace, host, foreign);
-        return sharer is not null && host != DomainName.Any
-            && GatewayOptions.Tls.Of(sharer.Spec) != GatewayOptions.Tls.Of(service.Spec)
-            ? new(RouteConflictKind.OtherTlsMode, host, sharer)
+        return peer is not null && host != DomainName.Any
+            && GatewayOptions.Tls.Of(peer.Spec) != GatewayOptions.Tls.Of(service.Spec)
+            ? new(RouteConflictKind.OtherTlsMode, host, peer)
             : null;
     }
 

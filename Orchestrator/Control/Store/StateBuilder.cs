@@ -37,15 +37,16 @@ internal sealed class StateBuilder
 
     public bool TryFind(Table table, string key, [NotNullWhen(true)] out IStoreObject? value)
     {
-        value = table == Table.Tasks ? _tasks.Find(key)
-            : _tables[(int)table] is { } written ? written.Find(key)
-            : StoredKinds.Of(table).Find(_state, key);
+        if (table == Table.Tasks)
+            value = _tasks.Find(key);
+        else
+            value = _tables[(int)table] is { } written ? written.Find(key) : StoredKinds.Of(table).Find(_state, key);
         return value is not null;
     }
 
-    /// <summary>Stores the object and enforces the uniqueness of names and claims.</summary>
+    /// <summary>Stores the object, and enforces that its name and each <see cref="Claim"/> are unique.</summary>
     /// <param name="old">the stored object; null if it is new</param>
-    /// <param name="meta">replaces the object's own</param>
+    /// <param name="meta">replaces the object's metadata</param>
     public Refusal? Put(Table table, IStoreObject? old, IStoreObject value, ObjectMeta? meta = null)
     {
         if (old?.UniqueName != value.UniqueName && !TryRename(table, old, value))
@@ -103,10 +104,7 @@ internal sealed class StateBuilder
     /// <summary>Removes the object, unless it is still in use, as a revision, network or secret can be.</summary>
     public Refusal? Delete(Table table, IStoreObject stored)
     {
-        if ((stored is ServiceRevision revision && IsUsed(revision))
-            || (Level >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
-                && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name)))
-            || (Claim.On(stored) is { } use && _claims.HasAny(use)))
+        if (IsReferenced(stored))
             return new Refusal(RefusalKind.InUse, $"{table}/{stored.Key}");
         RemoveName(table, stored);
         _claims.Remove(stored);
@@ -176,6 +174,15 @@ internal sealed class StateBuilder
         else if (status != _lastStatus)
             _lastStatus = status with { Message = _lastStatus.Message };
         return _lastStatus;
+    }
+
+    private bool IsReferenced(IStoreObject stored)
+    {
+        if (stored is ServiceRevision revision && IsUsed(revision))
+            return true;
+        var isUsedByDomain = Level >= Formats.Gateway && stored is Secret { IsReplaced: false } secret
+            && _claims.HasAny(RouteIndex.OnSecret(secret.Namespace, secret.Name));
+        return isUsedByDomain || (Claim.On(stored) is { } prefix && _claims.HasAny(prefix));
     }
 
     private bool IsUsed(ServiceRevision revision) =>

@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Store;
 /// <summary>The whole state at one log index. Immutable, and safe to read from any thread without locks.</summary>
 /// <remarks>
 /// <see cref="In"/> gives the view of one namespace, whose tables, lookups and task lists omit all other namespaces.
-/// Claims, node usage and events are the same in every view.
+/// Node usage, events and the secondary index (<see cref="Claims"/>) are the same in every view.
 /// </remarks>
 public sealed class StateSnapshot
 {
@@ -25,7 +25,7 @@ public sealed class StateSnapshot
     /// <summary>The whole state, for decisions about what namespaces compete for: nodes, subnets and ports.</summary>
     public StateSnapshot Unscoped => _unscoped ?? this;
 
-    /// <summary>The log index this state stands for.</summary>
+    /// <summary>The index of the last applied log entry.</summary>
     public ulong Index { get; internal init; }
 
     /// <summary>
@@ -95,7 +95,7 @@ public sealed class StateSnapshot
     /// <summary>By <see cref="UnplacedKey"/>.</summary>
     internal TaskMap Unplaced { get; init; } = TaskMap.Empty;
 
-    /// <summary>By the task that is shared: tasks that hold resources, and share its network or volumes.</summary>
+    /// <summary>For each task ID, the resource-holding tasks that share that task's network or volumes.</summary>
     public SortedMap<TaskMap> Sharers { get; internal init; } = SortedMap<TaskMap>.Empty;
 
     internal SortedMap<NodeUsage> Usage { get; init; } = SortedMap<NodeUsage>.Empty;
@@ -112,18 +112,21 @@ public sealed class StateSnapshot
     public SilenceLimits SilenceLimits => SilenceLimits.Of(Cluster?.Spec, Nodes.Count);
 
     /// <summary>A namespace's row outlives all its objects, so without one the default view needs no filter.</summary>
-    private bool HasOtherNamespaces => All(StoredKinds.Namespaces) is var rows
-        && rows.Count > (rows.ContainsKey(Namespaces.Default) ? 1 : 0);
+    private bool HasOtherNamespaces()
+    {
+        var rows = All(StoredKinds.Namespaces);
+        return rows.Count > (rows.ContainsKey(Namespaces.Default) ? 1 : 0);
+    }
 
     /// <summary>The view of one namespace. It takes constant time.</summary>
-    /// <param name="space">as stored</param>
-    public StateSnapshot In(string space)
+    /// <param name="ns">the namespace in its stored form: empty for the default one</param>
+    public StateSnapshot In(string ns)
     {
-        if (space == Scope)
+        if (ns == Scope)
             return this;
         var view = (StateSnapshot)MemberwiseClone();
-        (view._unscoped, view.Scope) = (Unscoped, space);
-        view._isVisible = space.Length == 0 && !Unscoped.HasOtherNamespaces ? null : view.IsVisible;
+        (view._unscoped, view.Scope) = (Unscoped, ns);
+        view._isVisible = ns.Length == 0 && !Unscoped.HasOtherNamespaces() ? null : view.IsVisible;
         return view;
     }
 
@@ -193,7 +196,7 @@ public sealed class StateSnapshot
 
     /// <summary>The IDs of services that have revisions, including removed ones: revisions are deleted last.</summary>
     public IEnumerable<string> ServicesWithHistory =>
-        _isVisible is null ? ByService.Keys : ByService.Keys.Where(id => IsOwn(new ServiceId(id)));
+        _isVisible is null ? ByService.Keys : ByService.Keys.Where(id => IsInScope(new ServiceId(id)));
 
     /// <summary>The spec that the task was created from. It is stored as long as the task is.</summary>
     public ServiceSpec SpecOf(ServiceTask task)
@@ -213,7 +216,7 @@ public sealed class StateSnapshot
     /// <summary><c>web.1</c>, or <c>web.NODEID</c> where the node is the slot</summary>
     public string NameOf(ServiceTask task) => $"{SpecOf(task).Name}.{task.OnlyNode?.Value ?? $"{task.Slot}"}";
 
-    /// <summary>The service's tasks by id, whatever their state.</summary>
+    /// <summary>The service's tasks in any state, by ID.</summary>
     public TaskMap TasksOf(ServiceId service) => ContentOf(service).Tasks;
 
     /// <summary>The tasks placed on the node, whatever their state.</summary>
@@ -223,7 +226,7 @@ public sealed class StateSnapshot
     public IEnumerable<Volume> VolumesOn(NodeId node) =>
         Visible(VolumesByNode.GetValueOrDefault(node.Value, SortedMap<Volume>.Empty)).Values;
 
-    /// <summary>The tasks that hold resources, and share network or volumes of that one.</summary>
+    /// <summary>The resource-holding tasks that share this task's network or volumes.</summary>
     public TaskMap SharersOf(TaskId task) => Sharers.GetValueOrDefault(task.Value, TaskMap.Empty);
 
     /// <summary>Unassigned, unfinished tasks that are desired to run. A service's tasks are adjacent.</summary>
@@ -248,8 +251,7 @@ public sealed class StateSnapshot
     internal SortedMap<T> All<T>(StoredKind<T> kind) where T : class, IStoreObject =>
         Visible((SortedMap<T>)Tables[(int)kind.Table]);
 
-    /// <summary>The object with this <see cref="IStoreObject.UniqueName"/> or name in the view, ignoring case.
-    /// </summary>
+    /// <summary>Finds an object by its <see cref="IStoreObject.UniqueName"/> within the view, ignoring case.</summary>
     internal T? Named<T>(StoredKind<T> kind, string name) where T : class, IStoreObject
     {
         var unique = Scope is not null && typeof(T).IsAssignableTo(typeof(INamespaced))
@@ -259,7 +261,7 @@ public sealed class StateSnapshot
             return All(kind).GetValueOrDefault(key);
         // Shared networks are indexed under their owner's namespace.
         return Scope is not null && kind.Table == Table.Networks
-            ? Networks.Values.FirstOrDefault(one => one.Spec.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) as T
+            ? Networks.Values.FirstOrDefault(net => net.Spec.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) as T
             : null;
     }
 
@@ -267,7 +269,7 @@ public sealed class StateSnapshot
 
     internal static string UnplacedKey(ServiceTask task) => $"{task.ServiceId.Value}/{task.Key}";
 
-    private ServiceContent ContentOf(ServiceId service) => _isVisible is null || IsOwn(service)
+    private ServiceContent ContentOf(ServiceId service) => _isVisible is null || IsInScope(service)
         ? ByService.GetValueOrDefault(service.Value, ServiceContent.None)
         : ServiceContent.None;
 
@@ -276,16 +278,16 @@ public sealed class StateSnapshot
 
     private bool IsVisible(IStoreObject value) => value switch
     {
-        ServiceTask task => IsOwn(task.ServiceId),
+        ServiceTask task => IsInScope(task.ServiceId),
         ServiceRevision revision => revision.Spec.Namespace == Scope,
-        ServiceHook hook => IsOwn(hook.ServiceId),
+        ServiceHook hook => IsInScope(hook.ServiceId),
         SwarmNetwork network => network.IsVisibleIn(Scope!),
         AttachedContainer container => (Unscoped.Network(container.Address.Network)?.Namespace ?? "") == Scope,
         INamespaced owned => owned.Namespace == Scope,
         _ => true,
     };
 
-    /// <summary>By its revisions, which outlive a removed service as long as its tasks and webhooks do.</summary>
-    private bool IsOwn(ServiceId service) =>
+    /// <summary>Checks the revisions, because they outlive a removed service as its tasks and webhooks do.</summary>
+    private bool IsInScope(ServiceId service) =>
         ByService.GetValueOrDefault(service.Value)?.Revisions.All is [var first, ..] && first.Spec.Namespace == Scope;
 }

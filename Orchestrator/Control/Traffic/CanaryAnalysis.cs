@@ -13,13 +13,13 @@ internal enum CanaryStep
     Pause,
 }
 
-/// <param name="Reason">has no counts, so it stays the same while the analysis waits for the same thing</param>
+/// <param name="Reason">contains no request counts, so it is stable while the awaited condition is unchanged</param>
 internal sealed record CanaryVerdict(CanaryStep Step, string Reason);
 
 /// <summary>Promotes or rolls back a canary by its error rate against the old revision's. Pure.</summary>
 internal static class CanaryAnalysis
 {
-    /// <summary>Fewer failures are no evidence, whatever their share.</summary>
+    /// <summary>Fewer failures are not significant, regardless of the error rate.</summary>
     private const int MinFailures = 5;
 
     /// <summary>A brief outage fails many requests at once, but in at most two polls.</summary>
@@ -51,7 +51,7 @@ internal static class CanaryAnalysis
         switch (step)
         {
             case CanaryStep.Promote:
-                return Becomes(Revisions.Promoted(status)
+                return SetStatus(Revisions.Promoted(status)
                     .WithMessage(ReleasedTexts.CanaryPromoted + text, UpdateReason.CanaryPromoted));
             case CanaryStep.RollBack when
                 Revisions.Back(state, service, $"canary rolled back: {text}", now) is { IsEmpty: false } back:
@@ -59,16 +59,16 @@ internal static class CanaryAnalysis
             case CanaryStep.RollBack or CanaryStep.Pause:
                 var paused = status.WithMessage($"canary not promoted: {text}; to continue: swarmnet service promote "
                     + $"{service.Spec.Name}{Namespaces.Flag(service.Namespace)}");
-                return Becomes(paused with { State = UpdateState.Paused, HasFailed = true });
+                return SetStatus(paused with { State = UpdateState.Paused, HasFailed = true });
             default:
                 var waiting = status.WithMessage(ReleasedTexts.CanaryAnalysis + text, UpdateReason.CanaryAnalysis);
                 var lastWait = status.StoredWait.Length > 0 ? status.StoredWait : ReleasedTexts.WaitOf(status);
-                var isNews = reason != lastWait
+                var needsWrite = reason != lastWait
                     || (waiting.Message != status.Message && now - service.Meta.UpdatedAt >= MessageInterval);
-                return isNews ? Becomes(waiting with { State = UpdateState.Updating, StoredWait = reason }) : [];
+                return needsWrite ? SetStatus(waiting with { State = UpdateState.Updating, StoredWait = reason }) : [];
         }
 
-        ImmutableArray<Change> Becomes(UpdateStatus next) =>
+        ImmutableArray<Change> SetStatus(UpdateStatus next) =>
         [
             Change.Update(service with
             {
@@ -79,7 +79,7 @@ internal static class CanaryAnalysis
 
     public static CanaryVerdict Judge(StateSnapshot state, Service service, CanaryEvidence evidence, DateTimeOffset now)
     {
-        var (spec, canary, old) = (service.Spec, evidence.Total.Canary, evidence.Total.Old);
+        var (spec, canary) = (service.Spec, evidence.Total.Canary);
         var (duration, points) = (CanaryOptions.Analysis.Of(spec), CanaryOptions.Tolerance.Of(spec));
         var tolerance = Text($"{points:0.###} percentage point{(points == 1 ? "" : "s")}");
         if (IsWorse(evidence.Total, points))
@@ -89,33 +89,50 @@ internal static class CanaryAnalysis
         if (evidence.Crashed.Count >= MinCrashes)
             return new(CanaryStep.RollBack, Text($"its tasks crashed {evidence.Crashed.Count} times"));
 
-        var (readyAt, minimum) = (ReadyAt(state, service) + CanaryEvidence.WarmUp, CanaryOptions.MinRequests.Of(spec));
+        var readyAt = ReadyAt(state, service) + CanaryEvidence.WarmUp;
         var start = readyAt > evidence.Since ? readyAt.Value : evidence.Since;
         var limit = duration + ServiceOptions.UpdateDeadline.Of(spec);
         var hasTime = now - evidence.Since < limit;
-        // A restart or a move begins the period again, which alone must not fail the update.
-        var awaited = readyAt is null ? "the canary tasks to become ready"
-            : hasTime && now < start + duration ? $"the end of the analysis period of {Text(duration)}"
-            : evidence.MissingNodes > 0 ? "all nodes to report their requests"
-            : canary.Attempts < minimum ? Text($"at least {minimum} requests to the canary")
-            : canary.ErrorRate >= BrokenRate ? "a conclusive result: most requests to the canary fail"
-            : evidence.SinceSuccess.Canary.Failures > 0 ? "a conclusive result: the canary's last request failed"
-            : canary.ErrorRate - old.ErrorRate > (points / 100) + 1e-9
-                ? $"a conclusive result: the error rates differ by more than {tolerance}, but possibly by chance"
-            : null;
+        string? awaited;
+        if (readyAt is null)
+            awaited = "the canary tasks to become ready";
+        else if (hasTime && now < start + duration) // a restart or move resets the period, but must not fail the update
+            awaited = $"the end of the analysis period of {Text(duration)}";
+        else
+            awaited = MissingEvidence(evidence, spec, tolerance);
         if (awaited is null)
             return new(CanaryStep.Promote, canary.Attempts == 0
                 ? "it received no requests, and none are required"
                 : $"its error rate is at most {tolerance} above the old revision's");
         if (hasTime)
             return new(CanaryStep.Wait, $"waiting for {awaited}");
-        return new((spec.Update?.FailureAction ?? FailureAction.Pause) switch
+        return new(StepAfterTimeout(spec), $"the analysis waited {Text(limit)} for {awaited}");
+    }
+
+    /// <returns>what the analysis still waits for; null if the requests so far allow a promotion</returns>
+    private static string? MissingEvidence(CanaryEvidence evidence, ServiceSpec spec, string tolerance)
+    {
+        var (canary, old, minimum) = (evidence.Total.Canary, evidence.Total.Old, CanaryOptions.MinRequests.Of(spec));
+        if (evidence.MissingNodes > 0)
+            return "all nodes to report their requests";
+        if (canary.Attempts < minimum)
+            return Text($"at least {minimum} requests to the canary");
+        if (canary.ErrorRate >= BrokenRate)
+            return "a conclusive result: most requests to the canary fail";
+        if (evidence.SinceSuccess.Canary.Failures > 0)
+            return "a conclusive result: the canary's last request failed";
+        return canary.ErrorRate - old.ErrorRate > (CanaryOptions.Tolerance.Of(spec) / 100) + 1e-9
+            ? $"a conclusive result: the error rates differ by more than {tolerance}, but possibly by chance"
+            : null;
+    }
+
+    private static CanaryStep StepAfterTimeout(ServiceSpec spec) =>
+        (spec.Update?.FailureAction ?? FailureAction.Pause) switch
         {
             FailureAction.Pause => CanaryStep.Pause,
             FailureAction.Rollback => CanaryStep.RollBack,
             FailureAction.Continue => CanaryStep.Promote,
-        }, $"the analysis waited {Text(limit)} for {awaited}");
-    }
+        };
 
     /// <returns>when the last canary task started; null while one is missing or not ready</returns>
     private static DateTimeOffset? ReadyAt(StateSnapshot state, Service service)
@@ -131,13 +148,13 @@ internal static class CanaryAnalysis
 
     private static bool IsWorse(CanarySample sample, double points) =>
         sample is { Canary.Failures: >= MinFailures, FailingPolls: >= MinFailingPolls }
-        && LeastExcess(sample.Canary, sample.Old) > points / 100;
+        && MinExcessRate(sample.Canary, sample.Old) > points / 100;
 
     /// <summary>
     /// The lower confidence bound of the difference of the error rates, from their Wilson intervals. An old revision
-    /// without attempts counts as flawless.
+    /// without attempts counts as having no errors.
     /// </summary>
-    private static double LeastExcess(AttemptTally canary, AttemptTally old) =>
+    private static double MinExcessRate(AttemptTally canary, AttemptTally old) =>
         canary.ErrorRate - old.ErrorRate - double.Hypot(Margin(canary, -1), Margin(old, 1));
 
     private static double Margin(AttemptTally tally, int side)

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Traffic;
 
-/// <summary>The attempts of both revisions over the same time.</summary>
+/// <summary>The proxied requests (attempts) of both revisions over the same period.</summary>
 /// <param name="FailingPolls">polls in which the canary had failures</param>
 internal readonly record struct CanarySample(AttemptTally Canary, AttemptTally Old, int FailingPolls)
 {
@@ -47,10 +47,8 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
     {
         var (tasks, revision) = (CanaryAnalysis.TasksOf(state, service), service.TemplateRevision);
         var canaries = tasks.FindAll(task => task.Revision == revision);
-        // An overtaken update may have left its own canaries, which are no standard to compare with.
-        var from = service.UpdateStatus!.From;
-        var oldRevision = tasks.Exists(task => task.Revision == from) ? from
-            : tasks.Find(task => task.Revision != revision)?.Revision ?? from;
+        var oldRevision = BaselineRevision(service, tasks);
+        // Counting starts when every canary has warmed up, and is postponed while none serves.
         var countsFrom = canaries.Select(task => task.RunningSince + WarmUp).Append(CountsFrom)
             .Append(canaries.Exists(task => task.Status.Serves) ? null : at).Max()!.Value;
         var (canary, old, totals) = (default(AttemptTally), default(AttemptTally), Totals.ToBuilder());
@@ -73,9 +71,18 @@ internal sealed record CanaryEvidence(DateTimeOffset Since)
         };
     }
 
+    /// <summary>Prefers the pre-update revision: a superseded update's canaries are no valid baseline.</summary>
+    private static ulong? BaselineRevision(Service service, List<ServiceTask> tasks)
+    {
+        var previous = service.UpdateStatus!.From;
+        if (tasks.Exists(task => task.Revision == previous))
+            return previous;
+        return tasks.Find(task => task.Revision != service.TemplateRevision)?.Revision ?? previous;
+    }
+
     /// <summary>
-    /// A move inherits the number of failures, so the predecessor decides. A short task history loses a crashed one
-    /// before its successor runs, and a moved one usually afterwards.
+    /// A moved task inherits the failure count, so this checks the predecessor. If the task history has pruned it, a
+    /// successor that has not run yet implies a crash: a moved task is usually pruned only afterwards.
     /// </summary>
     private static bool FollowsCrash(StateSnapshot state, ServiceTask task) =>
         task.Restart is { Failures: > 0 } restart

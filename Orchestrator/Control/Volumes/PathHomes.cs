@@ -3,7 +3,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Finds the <see cref="PathHome"/> of services, and follows the statuses of their tasks. Pure.</summary>
+/// <summary>
+/// A service's <see cref="PathHome"/> is the node that has the files of its relative bind mounts. Finds these nodes,
+/// and updates them from task statuses. Pure.
+/// </summary>
 internal static class PathHomes
 {
     public static string KeyOf(ServiceSpec spec) => Namespaces.Qualify(spec.Namespace, spec.Name);
@@ -17,7 +20,7 @@ internal static class PathHomes
         if (!spec.Template.HasMounts() || StoredFor(state, spec) is not { } home)
             return null;
         var mounted = HostPathsOf(spec).ToArray();
-        var paths = home.Paths.RemoveAll(path => !mounted.Any(one => MountSources.Overlap(path.Source, one.Source)));
+        var paths = home.Paths.RemoveAll(path => !mounted.Any(used => MountSources.Overlap(path.Source, used.Source)));
         return paths.IsEmpty ? null : home with { Paths = paths };
     }
 
@@ -29,8 +32,8 @@ internal static class PathHomes
         select new ProjectPath { Source = mounts.Key, IsWritable = mounts.Any(mount => !mount.ReadOnly) };
 
     /// <summary>The records of a namespace that have bound paths, including those of removed services.</summary>
-    public static IEnumerable<PlacementRecord> RecordsIn(StateSnapshot state, string space) =>
-        state.Placements.Values.Where(row => row.Home is { Paths.IsEmpty: false } && row.Namespace == space);
+    public static IEnumerable<PlacementRecord> RecordsIn(StateSnapshot state, string ns) =>
+        state.Placements.Values.Where(row => row.Home is { Paths.IsEmpty: false } && row.Namespace == ns);
 
     /// <summary>Adds all records on the same node that share writable paths with these, directly or not.</summary>
     public static List<PlacementRecord> WithSharers(
@@ -49,9 +52,9 @@ internal static class PathHomes
     }
 
     /// <summary>One of them writes to a path that the other mounts.</summary>
-    public static bool ShareData(PathHome one, PathHome other) =>
-        one.Paths.Any(path => path.IsWritable && other.Overlaps(path.Source))
-        || other.Paths.Any(path => path.IsWritable && one.Overlaps(path.Source));
+    public static bool ShareData(PathHome left, PathHome right) =>
+        left.Paths.Any(path => path.IsWritable && right.Overlaps(path.Source))
+        || right.Paths.Any(path => path.IsWritable && left.Overlaps(path.Source));
 
     /// <summary>Binds the paths of a host's former nodes to its current one.</summary>
     public static IEnumerable<Change> AfterRejoin(StateSnapshot state, Node? node)
@@ -64,7 +67,8 @@ internal static class PathHomes
                 yield return Change.Update(row with { Home = home with { NodeId = node.Id } });
     }
 
-    /// <param name="task">with its new status</param>
+    /// <summary>Confirms the home when a task has run, or tries another node if a path is missing there.</summary>
+    /// <param name="task">the task with its new status</param>
     /// <param name="changed">the records that this batch of statuses changes, by key</param>
     public static void Follow(StateSnapshot state, ServiceTask task, IDictionary<string, PlacementRecord> changed)
     {
@@ -82,11 +86,20 @@ internal static class PathHomes
                 changed[row.Key] = row with { Home = home.ConfirmedOn(node) };
             return;
         }
-        if (task.Status.State != TaskState.Rejected || id != home.NodeId
-            || !home.Paths.Any(path => task.Status.CannotMount(path.Source))
-            || home.Alternatives.Select(state.Node).FirstOrDefault(one => one is { TakesTasks: true }) is not { } next)
+        var isPathMissing = task.Status.State == TaskState.Rejected && id == home.NodeId
+            && home.Paths.Any(path => task.Status.CannotMount(path.Source));
+        if (!isPathMissing)
             return;
-        var group = WithSharers([row], RecordsIn(state, spec.Namespace).Select(Current));
+        if (home.Alternatives.Select(state.Node).FirstOrDefault(other => other is { TakesTasks: true }) is { } next)
+            MoveHomes(WithSharers([row], RecordsIn(state, spec.Namespace).Select(Current)), id, next, changed);
+
+        PlacementRecord Current(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
+    }
+
+    /// <summary>Services that share data move together, or not at all.</summary>
+    private static void MoveHomes(
+        List<PlacementRecord> group, NodeId previous, Node next, IDictionary<string, PlacementRecord> changed)
+    {
         if (!group.TrueForAll(member => member.Home!.Alternatives.Contains(next.Id)))
             return;
         foreach (var member in group)
@@ -96,10 +109,8 @@ internal static class PathHomes
                 {
                     NodeId = next.Id,
                     Hostname = next.Description.Hostname,
-                    Alternatives = member.Home.Alternatives.Remove(next.Id).Add(id),
+                    Alternatives = member.Home.Alternatives.Remove(next.Id).Add(previous),
                 },
             };
-
-        PlacementRecord Current(PlacementRecord stored) => changed.TryGetValue(stored.Key, out var now) ? now : stored;
     }
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Creates the rows for volumes that were in use before the cluster tracked them. Pure.</summary>
 internal static class VolumeAdoption
 {
-    /// <summary>Each slot keeps the copy on which it ran last. Copies left behind are listed as stale.</summary>
+    /// <summary>Each slot keeps the volume on the node where it ran last. Those on earlier nodes are stale.</summary>
     public static IEnumerable<Change> Of(StateSnapshot state, DateTimeOffset now)
     {
         var draft = new VolumeDraft(state, now);
@@ -18,9 +18,13 @@ internal static class VolumeAdoption
         foreach (var (task, mount) in uses)
             Adopt(state, draft, task, mount);
         foreach (var (task, mount) in uses)
-            if (state.Node(task.NodeId!.Value) is { } node && draft.CopiesOf(mount.Name) is var copies
-                && copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
+        {
+            if (state.Node(task.NodeId!.Value) is not { } node)
+                continue;
+            var copies = draft.CopiesOf(mount.Name);
+            if (copies.Any(copy => copy.IsBound) && copies.All(copy => copy.NodeId != node.Id))
                 draft.Put(draft.New(mount.Name, node, task.Key) with { IsCreated = true, IsStale = true });
+        }
         return draft.Changes.Concat(
             PlacementRecords.After(state, state.Tasks.Values.OrderByDescending(task => task.Meta.CreatedAt), now));
     }

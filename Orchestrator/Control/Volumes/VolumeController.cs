@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Reconciles the volumes of a node with the inventory that the node reports, and releases abandoned holds. The keys
-/// are node ids.
+/// Reconciles a node's volume rows ("copies") with the inventory that the node reports. Also releases the holds, or
+/// reservations, of backups, restores and moves that are over. The keys are node IDs.
 /// </summary>
 public sealed class VolumeController : IController
 {
@@ -77,31 +77,35 @@ public sealed class VolumeController : IController
             && new VolumeRecovery(state, node!, context.Now).Decide() is { IsEmpty: false } recovered)
             return new ControllerDecision([Transaction.Of([.. recovered])], null);
         foreach (var volume in state.VolumesOn(new NodeId(key)))
-        {
-            if (volume.IsTombstone)
-                Tombstones.DeleteIfObsolete(draft, volume, node);
-            else if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
-                VolumeHolds.Keep(draft, volume);
-            else if (VolumeHolds.IsAbandoned(state, volume))
-                VolumeHolds.Release(draft, volume);
-            else if (node is not { IsDown: false } && volume.Hold?.Table == Table.BackupRuns)
-                continue; // a restore is about to replace the copy, or may have to return to it
-            else if (node is not { IsDown: false } && Rejoined(state, draft, volume) is { } successor)
-            {
-                draft.Delete(volume);
-                draft.PutKeepingGeneration(
-                    volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
-            }
-            else if (WasPruned(state, draft, volume))
-                draft.Delete(volume);
-            else if (node is not null)
-                Reconcile(draft, volume, node);
-            // Copies with data that a task needs stay, so that the task waits instead of starting empty.
-            else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
-                draft.Delete(volume);
-        }
+            DecideFor(state, draft, volume, node);
         Change[] changes = [.. draft.Changes, .. PathHomes.AfterRejoin(state, node)];
         return new ControllerDecision(changes.Length > 0 ? [Transaction.Of([.. changes])] : [], null);
+    }
+
+    /// <param name="node">null if it was removed</param>
+    private static void DecideFor(StateSnapshot state, VolumeDraft draft, Volume volume, Node? node)
+    {
+        var isNodeLost = node is null or { IsDown: true };
+        if (volume.IsTombstone)
+            Tombstones.DeleteIfObsolete(draft, volume, node);
+        else if (volume.Hold?.Table == Table.VolumeMoves && VolumeHolds.IsAbandoned(state, volume))
+            VolumeHolds.Keep(draft, volume);
+        else if (VolumeHolds.IsAbandoned(state, volume))
+            VolumeHolds.Release(draft, volume);
+        else if (isNodeLost && volume.Hold?.Table == Table.BackupRuns)
+            return; // a restore is about to replace the copy, or may have to return to it
+        else if (isNodeLost && Rejoined(state, draft, volume) is { } successor)
+        {
+            draft.Delete(volume);
+            draft.PutKeepingGeneration(volume with { Meta = volume.Meta with { Version = 0 }, NodeId = successor.Id });
+        }
+        else if (WasPruned(state, draft, volume))
+            draft.Delete(volume);
+        else if (node is not null)
+            Reconcile(draft, volume, node);
+        // On a removed node, copies with data that a task needs stay, so that the task waits instead of starting empty.
+        else if (!volume.IsActive || volume is { IsPerNode: true, Slots.IsEmpty: true })
+            draft.Delete(volume);
     }
 
     /// <summary>
@@ -122,8 +126,9 @@ public sealed class VolumeController : IController
     {
         var inventory = node.Description.Volumes;
         var found = inventory?.Find(volume.EngineName);
-        var result = inventory?.Removals.FirstOrDefault(one => one.Removal == volume.Removal);
-        if (result is { Error.Length: 0 } || (found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive))
+        var result = inventory?.Removals.FirstOrDefault(removal => removal.Removal == volume.Removal);
+        var isRemote = found is { IsLocal: false } && !volume.IsLabelled && volume.IsActive;
+        if (result is { Error.Length: 0 } || isRemote)
             draft.Delete(volume);
         else if (result is not null)
             draft.Put(volume with

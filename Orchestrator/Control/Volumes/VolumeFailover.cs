@@ -18,12 +18,14 @@ internal enum FailoverPolicy
 /// <summary>Reads <see cref="ServiceOptions.VolumeFailover"/>. A service's label overrides the cluster's.</summary>
 internal static class VolumeFailover
 {
-    public static FailoverPolicy Of(StateSnapshot state, ServiceId service) =>
-        state.Service(service)?.Spec is { } spec && ServiceOptions.VolumeFailover.IsSet(spec)
-            ? ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never
-            : IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
+    public static FailoverPolicy Of(StateSnapshot state, ServiceId service)
+    {
+        if (state.Service(service)?.Spec is { } spec && ServiceOptions.VolumeFailover.IsSet(spec))
+            return ServiceOptions.VolumeFailover.Of(spec) ? FailoverPolicy.Always : FailoverPolicy.Never;
+        return IsClusterDefault(state) ? FailoverPolicy.NodeLost : FailoverPolicy.Never;
+    }
 
-    /// <summary>The task's volumes or bound paths allow its replacement on no other node.</summary>
+    /// <summary>The task's volumes or bind mounts pin its replacement to the same node.</summary>
     public static bool IsPinned(StateSnapshot state, ServiceTask task) =>
         LocalData.KindOf(state, task) == LocalDataKind.Bound && Of(state, task.ServiceId) == FailoverPolicy.Never;
 

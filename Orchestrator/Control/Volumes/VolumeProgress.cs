@@ -17,34 +17,43 @@ internal static class VolumeProgress
         var neverCreated = new HashSet<TaskId>();
         foreach (var task in reported)
             foreach (var mount in VolumeMounts.Of(state, task))
-            {
-                var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;
-                if (draft.ActiveOn(mount.Name, task.NodeId!.Value) is not { } volume)
-                {
-                    // The task was placed just before the cluster began to track volumes.
-                    if (hasStarted && draft.CopiesOf(mount.Name).All(copy => copy.IsActive))
-                        VolumeAdoption.Adopt(state, draft, task, mount);
-                    continue;
-                }
-                if (!volume.IsCreated && (task.Status.Container is not null || VolumeMounts.HasRun(task)
-                    || task.Status.Containers.Any(container => container.ContainerId.Length > 0)))
-                    volume = draft.Put(volume with { IsCreated = true });
-                if (hasStarted && VolumeMounts.SlotOf(state, task) is { } slot && !volume.Slots.Contains(slot))
-                    CompleteFailover(state, draft, volume, slot);
-                if (volume.IsCreated || DumpLoads.IsLoading(volume)
-                    || task.Status.State is not (TaskState.Rejected or TaskState.Shutdown))
-                    continue;
-                // A first task with a wrong image must not pin the service to a node that has no data.
-                neverCreated.Add(task.Id);
-                if (VolumeMounts.TasksOn(state, volume).All(other => neverCreated.Contains(other.Id)
-                    || other.Status.State is TaskState.Rejected or TaskState.Shutdown))
-                    draft.Delete(volume);
-            }
-        foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(one => Suspensions.CopiesOf(state, one)))
+                Update(state, draft, task, mount, neverCreated);
+        // A task that resumed during a backup, restore or move may have changed the data, which breaks that hold.
+        foreach (var copy in reported.Where(Suspensions.HasResumed).SelectMany(t => Suspensions.CopiesOf(state, t)))
             if (draft.ActiveOn(copy.Name, copy.NodeId) is { Hold: { StopsTasks: true, IsBroken: false } hold } held)
                 draft.Put(held with { Hold = hold with { IsBroken = true } });
         return draft.Changes.Concat(PlacementRecords.After(state, reported, now));
     }
+
+    /// <param name="neverCreated">collects the tasks that have ended without creating their volume</param>
+    private static void Update(
+        StateSnapshot state, VolumeDraft draft, ServiceTask task, VolumeMount mount, HashSet<TaskId> neverCreated)
+    {
+        var hasStarted = VolumeMounts.HasRun(task) && task.Desired <= TaskState.Complete;
+        if (draft.ActiveOn(mount.Name, task.NodeId!.Value) is not { } volume)
+        {
+            // The task was placed just before the cluster began to track volumes.
+            if (hasStarted && draft.CopiesOf(mount.Name).All(copy => copy.IsActive))
+                VolumeAdoption.Adopt(state, draft, task, mount);
+            return;
+        }
+        if (!volume.IsCreated && HasCreatedContainer(task))
+            volume = draft.Put(volume with { IsCreated = true });
+        if (hasStarted && VolumeMounts.SlotOf(state, task) is { } slot && !volume.Slots.Contains(slot))
+            CompleteFailover(state, draft, volume, slot);
+        if (volume.IsCreated || DumpLoads.IsLoading(volume) || !IsRejectedOrShutDown(task))
+            return;
+        // A first task with a wrong image must not pin the service to a node that has no data.
+        neverCreated.Add(task.Id);
+        if (VolumeMounts.TasksOn(state, volume).All(t => neverCreated.Contains(t.Id) || IsRejectedOrShutDown(t)))
+            draft.Delete(volume);
+    }
+
+    private static bool HasCreatedContainer(ServiceTask task) => task.Status.Container is not null
+        || VolumeMounts.HasRun(task) || task.Status.Containers.Any(container => container.ContainerId.Length > 0);
+
+    private static bool IsRejectedOrShutDown(ServiceTask task) =>
+        task.Status.State is TaskState.Rejected or TaskState.Shutdown;
 
     /// <summary>The slot moves only now that its new task runs: until then the old node may still return.</summary>
     private static void CompleteFailover(StateSnapshot state, VolumeDraft draft, Volume target, string slot)

@@ -31,41 +31,46 @@ internal sealed class Caller(string name, ImmutableArray<Grant> grants) : Claims
 
     public static Caller Of(HttpContext http) => http.User as Caller ?? Anonymous;
 
-    /// <param name="space">null keeps the namespace</param>
-    public Caller In(string? space) =>
-        space is null || space == Namespace ? this : new(name, grants) { Namespace = space };
+    /// <param name="ns">null keeps the namespace</param>
+    public Caller In(string? ns) =>
+        ns is null || ns == Namespace ? this : new(name, grants) { Namespace = ns };
 
     public bool Has(Permission permission) => Has(permission, Namespace);
 
-    /// <param name="space"><see cref="Namespaces.All"/> asks for a cluster-wide grant</param>
-    public bool Has(Permission permission, string space)
+    /// <param name="ns"><see cref="Namespaces.All"/> requires a cluster-wide grant</param>
+    public bool Has(Permission permission, string ns)
     {
         foreach (var grant in grants)
-            if (grant.Allows(permission, space))
+            if (grant.Allows(permission, ns))
                 return true;
         return false;
     }
 
-    public bool HasRoleIn(string space) => grants.Any(grant =>
-        grant.Role != AccessRole.Authenticated && (grant.Namespace == space || grant.Namespace == Namespaces.All));
+    public bool HasRoleIn(string ns) => grants.Any(grant =>
+        grant.Role != AccessRole.Authenticated && (grant.Namespace == ns || grant.Namespace == Namespaces.All));
 
-    /// <summary>Checks that passing the grant on gives nobody more than this caller holds.</summary>
+    /// <summary>Prevents privilege escalation: a caller may grant only permissions that the caller has.</summary>
     /// <returns>a permission of the grant that this caller lacks, or null</returns>
     public Permission? LacksOf(Grant grant) => PermissionCatalog.All.FirstOrDefault(
         permission => grant.Allows(permission, grant.Namespace) && !MayGrant(permission, grant.Namespace));
 
     /// <summary>The message of a denial.</summary>
-    public string Lacks(Permission permission, string? space = null) => $"{name} lacks the permission \"{permission}\""
-        + ((space ?? Namespace) is var where && where == Namespaces.All ? " in all namespaces"
-            : PermissionCatalog.IsNamespaced(permission) && grants.Any(grant => grant.Namespace != Namespaces.All)
-                ? $" in namespace {where}"
-                : "");
+    public string Lacks(Permission permission, string? ns = null)
+    {
+        var (message, scope) = ($"{name} lacks the permission \"{permission}\"", ns ?? Namespace);
+        if (scope == Namespaces.All)
+            return $"{message} in all namespaces";
+        var hasScopedGrant = grants.Any(grant => grant.Namespace != Namespaces.All);
+        return PermissionCatalog.IsNamespaced(permission) && hasScopedGrant
+            ? $"{message} in namespace {scope}"
+            : message;
+    }
 
     /// <summary>
     /// Version 0.4 added <c>built-image</c> to the role <c>deployer</c>, which custom roles of version 0.3 must still
     /// grant. A build runs nothing that a caller who creates and updates services could not run from a registry.
     /// </summary>
-    private bool MayGrant(Permission permission, string space) => Has(permission, space)
-        || (permission.Kind == "built-image" && Has(new(Verb.Create, "service"), space)
-            && Has(new(Verb.Update, "service"), space));
+    private bool MayGrant(Permission permission, string ns) => Has(permission, ns)
+        || (permission.Kind == "built-image" && Has(new(Verb.Create, "service"), ns)
+            && Has(new(Verb.Update, "service"), ns));
 }

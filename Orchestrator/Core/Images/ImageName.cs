@@ -43,9 +43,10 @@ public sealed record ImageName
 
     private string TagOrDefault => Tag.Length > 0 ? Tag : DefaultTag;
 
-    private string ListedName => Registry != DockerHub ? Name
-        : Path.StartsWith(HubLibrary, StringComparison.Ordinal) ? Path[HubLibrary.Length..]
-        : Path;
+    private string ListedName => Registry == DockerHub ? PathWithoutLibrary : Name;
+
+    private string PathWithoutLibrary =>
+        Path.StartsWith(HubLibrary, StringComparison.Ordinal) ? Path[HubLibrary.Length..] : Path;
 
     /// <summary>The name pinned to a digest: <c>nginx:latest@sha256:…</c>.</summary>
     public string PinnedTo(string digest) => $"{Name}:{TagOrDefault}@{digest}";
@@ -80,8 +81,9 @@ public sealed record ImageName
         var hasTag = colon > tagged.LastIndexOf('/');
         var (name, tag) = hasTag ? (tagged[..colon], tagged[(colon + 1)..]) : (tagged, "");
         var (registry, path) = Locate(name);
-        if (!IsPath(path) || (hasTag && !IsTag(tag)) || (at >= 0 && !IsDigest(digest)) || IsDigest(tagged)
-            || (registry != DockerHub && !IsRegistry(registry)))
+        var hasValidParts = IsPath(path) && (!hasTag || IsTag(tag)) && (at < 0 || IsDigest(digest));
+        var isImageId = IsDigest(tagged);
+        if (!hasValidParts || isImageId || (registry != DockerHub && !IsRegistry(registry)))
             return false;
         image = new ImageName { Name = name, Registry = registry, Path = path, Tag = tag, Digest = digest };
         return true;
@@ -95,10 +97,14 @@ public sealed record ImageName
         Uri.TryCreate($"https://{text}/", UriKind.Absolute, out var address)
         && address is { UserInfo: "", AbsolutePath: "/", Query: "", Fragment: "" };
 
-    public static bool IsDigest(string text) => text.IndexOf(':') is var colon and > 0
-        && text[..colon] is var algorithm
-        && text.Length - colon - 1 == (algorithm switch { "sha256" => 64, "sha512" => 128, _ => -1 })
-        && text[(colon + 1)..].All(char.IsAsciiHexDigitLower);
+    public static bool IsDigest(string text)
+    {
+        var colon = text.IndexOf(':');
+        if (colon <= 0)
+            return false;
+        var digits = text[..colon] switch { "sha256" => 64, "sha512" => 128, _ => -1 };
+        return text.Length - colon - 1 == digits && text[(colon + 1)..].All(char.IsAsciiHexDigitLower);
+    }
 
     /// <summary>The first component is a host if it is localhost or has a dot, colon or uppercase letter.</summary>
     private static (string Registry, string Path) Locate(string name)
@@ -112,9 +118,9 @@ public sealed record ImageName
         return (DockerHub, path.Contains('/', StringComparison.Ordinal) ? path : HubLibrary + path);
     }
 
-    private static bool IsPath(string path) => path.Split('/').All(word =>
-        word.Length > 0 && char.IsAsciiLetterOrDigit(word[0]) && char.IsAsciiLetterOrDigit(word[^1])
-        && word.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '.' or '_' or '-'));
+    private static bool IsPath(string path) => path.Split('/').All(part =>
+        part.Length > 0 && char.IsAsciiLetterOrDigit(part[0]) && char.IsAsciiLetterOrDigit(part[^1])
+        && part.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c is '.' or '_' or '-'));
 
     private static bool IsTag(string tag) => tag.Length is > 0 and <= MaxTagLength && tag[0] is not ('.' or '-')
         && tag.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-');

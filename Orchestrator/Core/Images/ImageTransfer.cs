@@ -6,9 +6,9 @@ using System.Text;
 namespace Orchestrator.Core.Images;
 
 /// <summary>
-/// An image on its way to a node: the configuration, the number of lowest layers that are omitted, and the other
-/// layers. Numbers have 8 bytes, big-endian, and the configuration and each layer follow their length. The format has
-/// no paths or tags, so a sender cannot choose what the receiving engine writes or overwrites.
+/// The wire format of an image sent to a node: the configuration, the number of omitted lowest layers, and the other
+/// layers. Numbers are 8 bytes, big-endian. The configuration and each layer are prefixed with their length. The format
+/// has no paths or tags, so a sender cannot choose what the receiving engine writes or overwrites.
 /// </summary>
 public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
 {
@@ -80,7 +80,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
             reserve(length);
             using var content = VerifiesLayers ? new LayerHash() : null;
             var mediaType = OciLayout.MediaTypeOf([]);
-            // The digest is not known yet. containerd stores each file by its content, whatever its name.
+            // The digest is not known yet. containerd stores each file by its content, regardless of its name.
             await output.WriteAsync(FileHeader($"{layer}.tar", length), ct);
             for (var left = length; left > 0; left -= ChunkBytes)
             {
@@ -94,7 +94,7 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
                 await output.WriteAsync(chunk, ct);
                 progressed();
             }
-            await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct);
+            await output.WriteAsync(new byte[-length & (TarBlock - 1)], ct); // pads to a whole tar block
             blobs?.Add(new LayerBlob(
                 Config.Layers[layer], mediaType, $"sha256:{Convert.ToHexStringLower(hash!.GetHashAndReset())}",
                 length));
@@ -104,6 +104,11 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
         if (mismatch is not null)
             throw new InvalidDataException($"layer {mismatch + 1} does not match its digest: "
                 + "the layers of a private image must be intact, and plain or gzip-compressed");
+        await WriteMetadataAsync(output, tag, blobs, ct);
+    }
+
+    private async Task WriteMetadataAsync(Stream output, string tag, List<LayerBlob>? blobs, CancellationToken ct)
+    {
         var documents = blobs is null ? DockerDocuments(tag) : OciLayout.Documents(Config, blobs, tag);
         await using var tar = new TarWriter(output, leaveOpen: true);
         foreach (var (name, content) in documents)

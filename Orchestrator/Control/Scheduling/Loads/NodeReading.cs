@@ -6,17 +6,21 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Scheduling.Loads;
 
 /// <summary>A node's latest sample, compared with the tasks that the node has now.</summary>
-/// <remarks>It is incremental: reading all tasks of each changed node costs more than the placements.</remarks>
+/// <remarks>
+/// A task is "warm" if the sample fully reflects it, and "new" otherwise. The prediction is the host's usage, minus
+/// ended tasks, plus what new tasks are still expected to add. The list of new tasks is updated incrementally, because
+/// reading all tasks of each changed node costs more than the placements.
+/// </remarks>
 internal sealed class NodeReading
 {
     /// <summary>A task that has run for less may still be ramping up, and a smoothed value lags behind it.</summary>
     public static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(30);
 
-    /// <summary>The tasks that the sample does not fully reflect, in the order of their ids.</summary>
+    /// <summary>Sorted by task ID.</summary>
     private readonly List<NewTask> _newTasks = [];
 
     private SortedMap<ServiceTask>? _tasks;
-    private NodeSample? _given;
+    private NodeSample? _lastInput;
     private int _warmTasks;
 
     /// <summary>In ticks: a task that has run since then is fully in the sample.</summary>
@@ -32,10 +36,10 @@ internal sealed class NodeReading
         LoadVector.Of(Sample.Report.Host ?? Sample.Predicted!.Value),
         (rest, task) => rest - LoadVector.Of(task.Rates));
 
-    /// <summary>How far the prediction or the latest sample lies below the usage that counts.</summary>
+    /// <summary>The usage that is used for ranking, minus the lower of the prediction and the latest sample.</summary>
     public LoadVector Below { get; private set; }
 
-    /// <summary>How far the prediction or the latest sample lies above the usage that counts.</summary>
+    /// <summary>The higher of the prediction and the latest sample, minus the usage that is used for ranking.</summary>
     public LoadVector Above { get; private set; }
 
     /// <summary>The part of the last prediction that is assumed for services without samples.</summary>
@@ -43,23 +47,24 @@ internal sealed class NodeReading
 
     public static bool HasRunSince(ServiceTask task, DateTimeOffset time) => StartOf(task) <= time.UtcTicks;
 
+    /// <summary>Updates the reading from the node's current sample and tasks.</summary>
     /// <returns>whether anything has changed</returns>
     public bool Follow(NodeSample? sample, SortedMap<ServiceTask> tasks)
     {
-        var isNewSample = !ReferenceEquals(sample, _given);
+        var isNewSample = !ReferenceEquals(sample, _lastInput);
         if (!isNewSample && ReferenceEquals(tasks, _tasks))
             return false;
         var before = _warmSince;
         if (isNewSample)
         {
-            (_given, Sample, _background) = (sample, sample?.Predicted is null ? null : sample, null);
+            (_lastInput, Sample, _background) = (sample, sample?.Predicted is null ? null : sample, null);
             _warmSince = Sample is null ? long.MinValue : Sample.At.UtcTicks - WarmUp.Ticks;
         }
         // Under a later sample, warm tasks stay warm.
-        var isFollowed = _tasks is not null && _warmSince >= before
-            && (ReferenceEquals(_tasks, tasks) || TryFollow(_tasks, tasks, isNewSample));
+        var isUpdated = _tasks is not null && _warmSince >= before
+            && (ReferenceEquals(_tasks, tasks) || TryUpdate(_tasks, tasks, isNewSample));
         _tasks = tasks;
-        if (!isFollowed)
+        if (!isUpdated)
             Scan(tasks);
         else if (isNewSample)
             RemoveWarmTasks();
@@ -74,17 +79,17 @@ internal sealed class NodeReading
     public LoadVector Predict(TaskDemands demands, StateSnapshot state)
     {
         var (used, guessed) = (_measured, default(LoadVector));
-        foreach (ref var one in CollectionsMarshal.AsSpan(_newTasks))
+        foreach (ref var entry in CollectionsMarshal.AsSpan(_newTasks))
         {
-            if (one.Demands != demands)
+            if (entry.Demands != demands)
             {
-                var measured = demands.Measured(one.Service);
-                (one.Demands, one.IsMeasured) = (demands, measured is not null);
-                one.Expected = measured ?? demands.Assumed(one.Template ??= state.SpecOf(one.Task).Template);
+                var measured = demands.Measured(entry.Service);
+                (entry.Demands, entry.IsMeasured) = (demands, measured is not null);
+                entry.Expected = measured ?? demands.Assumed(entry.Template ??= state.SpecOf(entry.Task).Template);
             }
-            var missing = one.Expected - one.Sampled;
+            var missing = entry.Expected - entry.Sampled;
             used += missing;
-            if (!one.IsMeasured)
+            if (!entry.IsMeasured)
                 guessed += missing;
         }
         Guessed = Sample is null ? default : guessed;
@@ -102,14 +107,19 @@ internal sealed class NodeReading
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
         var kept = 0;
         for (var at = 0; at < newTasks.Length; at++)
-            if (newTasks[at].Start > _warmSince && kept++ != at)
-                newTasks[kept - 1] = newTasks[at];
+        {
+            if (newTasks[at].Start <= _warmSince)
+                continue;
+            if (kept != at)
+                newTasks[kept] = newTasks[at];
+            kept++;
+        }
         _warmTasks += newTasks.Length - kept;
         CollectionsMarshal.SetCount(_newTasks, kept);
     }
 
-    /// <returns>false unless new tasks have only been added or made progress</returns>
-    private bool TryFollow(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
+    /// <returns>false if a full scan is needed: only new tasks that were added or have changed are handled</returns>
+    private bool TryUpdate(SortedMap<ServiceTask> before, SortedMap<ServiceTask> tasks, bool isNewSample)
     {
         foreach (var (id, old, task) in MapDifference.Between(before, tasks))
         {
@@ -146,9 +156,9 @@ internal sealed class NodeReading
         }
         var (report, sampledNew, ended) = (Sample.Report, ReadNewTasks(), default(LoadVector));
         if (report.Tasks.Length > _warmTasks + sampledNew)
-            foreach (var one in report.Tasks)
-                if (tasks.GetValueOrDefault(one.TaskId.Value)?.Status.State.HoldsResources() != true)
-                    ended += LoadVector.Of(one.Rates);
+            foreach (var entry in report.Tasks)
+                if (tasks.GetValueOrDefault(entry.TaskId.Value)?.Status.State.HoldsResources() != true)
+                    ended += LoadVector.Of(entry.Rates);
         var predicted = LoadVector.Of(Sample.Predicted!.Value);
         var latest = report.Host is { } host ? LoadVector.Of(host) : predicted;
         var (low, high) = (predicted.AtMost(latest), predicted.AtLeast(latest));
@@ -157,24 +167,26 @@ internal sealed class NodeReading
         (_measured, Below, Above) = (used - ended, used - low, high - used);
     }
 
-    /// <returns>how many of them are in the sample</returns>
+    /// <returns>the number of new tasks that are in the sample</returns>
     private int ReadNewTasks()
     {
         var newTasks = CollectionsMarshal.AsSpan(_newTasks);
         var (rows, sampled) = (Sample!.Report.Tasks, 0);
         // A node usually lists its tasks in the same order each time, which saves reading the other rows.
-        foreach (ref var one in newTasks)
+        foreach (ref var entry in newTasks)
         {
-            one.Row = (uint)one.Row < rows.Length && rows[one.Row].TaskId.Value == one.Id ? one.Row : -1;
-            one.Sampled = one.Row < 0 ? default : LoadVector.Of(rows[one.Row].Rates);
-            sampled += one.Row < 0 ? 0 : 1;
+            entry.Row = (uint)entry.Row < rows.Length && rows[entry.Row].TaskId.Value == entry.Id ? entry.Row : -1;
+            entry.Sampled = entry.Row < 0 ? default : LoadVector.Of(rows[entry.Row].Rates);
+            sampled += entry.Row < 0 ? 0 : 1;
         }
         for (var row = 0; row < rows.Length && sampled < newTasks.Length; row++)
-            if (IndexOfNew(rows[row].TaskId.Value) is var at and >= 0 && newTasks[at].Row < 0)
-            {
-                (newTasks[at].Row, newTasks[at].Sampled) = (row, LoadVector.Of(rows[row].Rates));
-                sampled++;
-            }
+        {
+            var at = IndexOfNew(rows[row].TaskId.Value);
+            if (at < 0 || newTasks[at].Row >= 0)
+                continue;
+            (newTasks[at].Row, newTasks[at].Sampled) = (row, LoadVector.Of(rows[row].Rates));
+            sampled++;
+        }
         return sampled;
     }
 
@@ -194,7 +206,7 @@ internal sealed class NodeReading
         return ~low;
     }
 
-    /// <summary>It copies what each sample needs from the task, because reading that would miss the cache.</summary>
+    /// <summary>Copies the task fields that each sample needs, to avoid CPU cache misses.</summary>
     private struct NewTask(string id, ServiceTask task)
     {
         public readonly string Id = id;

@@ -3,13 +3,17 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Finds the data of tasks and binds their volumes, within one scheduling run.</summary>
+/// <summary>Finds the nodes that have a task's data, and binds its volumes, within one scheduling run.</summary>
+/// <remarks>
+/// A copy is a named volume on one node. A home is the node that has a service's bind mount paths. A hold reserves a
+/// copy for a backup, restore or move. A sharer is a task that uses another task's network or volumes.
+/// </remarks>
 internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
 {
     private readonly VolumeDraft _draft = new(state, now);
     private readonly PendingReports _reports = new(state, now);
     private readonly Dictionary<ServiceId, Dictionary<int, ServiceTask>> _lastRuns = [];
-    private bool? _hasLoads;
+    private bool? _hasDumpLoads;
 
     private VolumeSharing Sharing => field ??= new(state);
 
@@ -18,7 +22,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         from node in state.Nodes.Values
         from volume in node.Description.Volumes?.Volumes ?? []
         where volume.IsLocal
-        select (volume.Name, Node: node)).ToLookup(one => one.Name, one => one.Node, StringComparer.Ordinal);
+        select (volume.Name, Node: node)).ToLookup(pair => pair.Name, pair => pair.Node, StringComparer.Ordinal);
 
     /// <summary>Services with a sharer that has a local volume: if they moved, the sharer could not follow.</summary>
     private HashSet<ServiceId> WithStatefulSharers => field ??=
@@ -31,7 +35,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
            select source.Id,
     ];
 
-    /// <summary>By the service whose network or volumes they share: the nodes of sharers with bound paths.</summary>
+    /// <summary>The home nodes of sharers, keyed by the service whose network or volumes they share.</summary>
     private ILookup<ServiceId, NodeId> SharerHomes => field ??= (
         from row in state.Placements.Values
         where row.Home is not null
@@ -40,14 +44,18 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         from dependency in Dependencies.Of(sharer.Spec)
         let source = state.In(sharer.Namespace).ResolveService(dependency.Service)
         where source is not null && PathHomes.Of(state, sharer.Spec) is not null
-        select (source.Id, row.Home!.NodeId)).ToLookup(one => one.Id, one => one.NodeId);
+        select (source.Id, row.Home!.NodeId)).ToLookup(pair => pair.Id, pair => pair.NodeId);
 
     /// <summary>Data may restrict where tasks of this spec run.</summary>
     public bool AppliesTo(ServiceId service, ServiceSpec spec) =>
         spec.Template.HasMounts() || HasStatefulSharer(service) || PathHomes.StoredFor(state, spec) is not null
         || (!state.Placements.IsEmpty && SharerHomes.Contains(service))
-        || (!Dependencies.Of(spec).IsEmpty && (_hasLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading)));
+        || (!Dependencies.Of(spec).IsEmpty && (_hasDumpLoads ??= state.Volumes.Values.Any(DumpLoads.IsLoading)));
 
+    /// <summary>
+    /// The nodes with the task's data are required, or only preferred with the failover policy Always. If the task has
+    /// no data yet or may leave it behind, the nodes of the volume's other users are preferred.
+    /// </summary>
     public DataLocation Locate(ServiceTask task)
     {
         var spec = state.SpecOf(task);
@@ -64,8 +72,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         foreach (var mount in VolumeMounts.Of(state, task))
         {
             var location = LocationOf(task, mount, policy);
-            if (location.Nodes.IsEmpty
-                || (policy != FailoverPolicy.Never && (isRebalanced || location.Nodes.All(node => IsLost(node.Id)))))
+            var needsNewCopy = location.Nodes.IsEmpty || (policy != FailoverPolicy.Never
+                && (isRebalanced || location.Nodes.All(node => IsLostFor(node.Id, task, spec))));
+            if (needsNewCopy)
                 others.AddRange(AlternativesFor(task, mount, policy));
             else if (policy == FailoverPolicy.Always)
                 own.AddRange(location.Nodes.Select(node => node.Id));
@@ -78,23 +87,33 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             required.Add(new(path.Source, [(home.NodeId, path.Hostname)]) { Path = path });
         }
         if (own.Count == 0)
-            own.AddRange(PathHomes.StoredFor(state, spec) is { Paths.IsEmpty: true } beside
-                ? [beside.NodeId]
-                : SharerHomes[task.ServiceId]);
-        if (own.Count == 0 && LastNodeOf(task) is { } lastNode && Dependencies.Of(spec).IsEmpty
-            && (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData)
-                || HasStatefulSharer(task.ServiceId)))
-            own.Add(lastNode);
+            AddFallbackNodes(own, task, spec);
         own.RemoveAll(node => IsRejectedOn(node, task));
         return new(required.ToImmutable(), isRebalanced ? [] : [.. own.Count > 0 ? own : others]);
 
-        // If no node met the constraints at the deployment, the first task that runs decides.
+        // If no node met the constraints at deployment, the home is unconfirmed until the first task runs.
         bool Binds(PathHome home) => policy == FailoverPolicy.Never
             ? home.IsConfirmed || state.Node(home.NodeId) is not { } node || PlacementFit.Allows(node, spec)
-            : !isRebalanced && !IsLost(home.NodeId);
+            : !isRebalanced && !IsLostFor(home.NodeId, task, spec);
+    }
 
-        bool IsLost(NodeId id) => state.Node(id) is not { } node || !PlacementFit.Allows(node, spec)
-            || (VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.Keeps(state, node, task)));
+    /// <summary>Prefers a home node, or else the slot's last node if data may have been left there.</summary>
+    private void AddFallbackNodes(List<NodeId> preferred, ServiceTask task, ServiceSpec spec)
+    {
+        preferred.AddRange(PathHomes.StoredFor(state, spec) is { Paths.IsEmpty: true } home
+            ? [home.NodeId]
+            : SharerHomes[task.ServiceId]);
+        if (preferred.Count > 0 || LastNodeOf(task) is not { } lastNode || !Dependencies.Of(spec).IsEmpty)
+            return;
+        if (spec.Template.AllMounts().Any(VolumeMounts.MayHoldUntrackedData) || HasStatefulSharer(task.ServiceId))
+            preferred.Add(lastNode);
+    }
+
+    private bool IsLostFor(NodeId id, ServiceTask task, ServiceSpec spec)
+    {
+        if (state.Node(id) is not { } node || !PlacementFit.Allows(node, spec))
+            return true;
+        return VolumeFailover.IsLost(node) && (node.IsDown || !VolumeDrains.Keeps(state, node, task));
     }
 
     /// <summary>A location that allows no node; null unless the task waits for a hold or for a node's report.</summary>
@@ -128,7 +147,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         return slots.GetValueOrDefault(task.Slot);
     }
 
-    /// <summary>The history of a slot that was removed is incomplete or gone, so the record decides then.</summary>
+    /// <summary>A removed slot's task history is incomplete, so the stored placement record takes precedence.</summary>
     public NodeId? LastNodeOf(ServiceTask task) => LastRunOf(task) is { Desired: < TaskState.Remove } last
         ? last.NodeId
         : state.Placements.GetValueOrDefault(ServiceNameOf(task))?.NodeOf(task.Slot) ?? LastRunOf(task)?.NodeId;
@@ -220,10 +239,9 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         if (copies.Any(copy => !copy.IsActive || !copy.Slots.IsEmpty))
             return Of(copies.Where(copy => copy is { IsActive: true, Slots.IsEmpty: false }
                 && !IsSharedByReplicas(task, mount)));
-        // Created by hand, by Swarm mode or by an earlier version; a global service's copies are no candidates.
-        var found = On(Reported[mount.Name].Where(one => PlacementFit.Allows(one, state.SpecOf(task))
-            && !(Sharing.HasGlobalUser(mount.Name)
-                && one.Description.Volumes!.Find(mount.Name)!.Id == _draft.ActiveOn(mount.Name, one.Id)?.Id)));
+        // Adopts a volume that was created by hand, by Swarm mode or by an earlier version.
+        var found = On(Reported[mount.Name].Where(
+            host => PlacementFit.Allows(host, state.SpecOf(task)) && !HasGlobalServiceCopy(host, mount.Name)));
         return found with { IsAmbiguous = found.Nodes.Length > 1 && policy != FailoverPolicy.Always };
 
         VolumeLocation Of(IEnumerable<Volume> rows) =>
@@ -233,24 +251,27 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
             };
 
         VolumeLocation On(IEnumerable<Node> nodes) =>
-            new(mount.Name, [.. nodes.Select(one => (one.Id, one.Description.Hostname))]);
+            new(mount.Name, [.. nodes.Select(host => (host.Id, host.Description.Hostname))]);
     }
 
-    /// <summary>For a task without a copy of its own: where other users of the name are, or can be.</summary>
+    private bool HasGlobalServiceCopy(Node node, string name) => Sharing.HasGlobalUser(name)
+        && node.Description.Volumes!.Find(name)!.Id == _draft.ActiveOn(name, node.Id)?.Id;
+
+    /// <summary>For a task without its own copy: the nodes where the volume's other users run, or could run.</summary>
     private IEnumerable<NodeId> AlternativesFor(ServiceTask task, VolumeMount mount, FailoverPolicy policy)
     {
         if (!VolumeMounts.IsLocal(mount.Mount) || IsPerNode(task, mount, policy))
             return [];
         var active = _draft.CopiesOf(mount.Name).Where(copy => copy.IsActive).Select(copy => copy.NodeId).ToArray();
-        return active.Length == 0 ? Sharing.NodesFor(mount.Name, _draft)
-            : IsSharedByReplicas(task, mount) ? []
-            : active;
+        if (active.Length == 0)
+            return Sharing.NodesFor(mount.Name, _draft);
+        return IsSharedByReplicas(task, mount) ? [] : active;
     }
 
     private bool IsPerNode(ServiceTask task, VolumeMount mount, FailoverPolicy policy) =>
         IsSharedByReplicas(task, mount) && (policy != FailoverPolicy.Never || !Sharing.HasSingleUser(mount.Name));
 
-    /// <summary>By the current replica count, which the task's revision may not have.</summary>
+    /// <summary>Uses the current replica count, which may differ from that of the task's revision.</summary>
     private bool IsSharedByReplicas(ServiceTask task, VolumeMount mount) =>
         VolumeMounts.IsSharedByReplicas(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task), mount.Mount);
 

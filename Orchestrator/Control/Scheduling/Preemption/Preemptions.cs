@@ -4,12 +4,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling.Preemption;
 
 /// <summary>The tasks to evict from a node so that another task fits there.</summary>
-/// <param name="Victims">with their evictions</param>
+/// <param name="Victims">already marked as evicted</param>
 public sealed record Preempted(ServiceTask For, Node Node, ImmutableArray<ServiceTask> Victims);
 
 /// <summary>
 /// Preempts tasks for pending ones. Prefers the node with the fewest victims, then with the lowest victim priority.
-/// Stopping tasks count as gone, so the same capacity is not freed twice.
+/// Stopping tasks count as gone, so the same capacity is not freed twice. A claim reserves the freed capacity for one
+/// pending task during a decision.
 /// </summary>
 internal sealed class Preemptions(StateSnapshot state, CandidateTable table, DateTimeOffset now)
 {
@@ -17,14 +18,14 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     private const int MaxClaims = 64;
 
     private readonly NodeOccupants _occupants = new(state);
-    private readonly List<Preempted> _made = [];
-    private readonly HashSet<(Candidate Candidate, ServiceId Service)> _kept = [];
+    private readonly List<Preempted> _preempted = [];
+    private readonly HashSet<(Candidate Candidate, ServiceId Service)> _protected = [];
     private readonly Dictionary<ServiceId, List<Candidate>> _claimed = [];
     private int _claims;
 
     private AvailabilityGate Gate => field ??= new(state, now);
 
-    public IReadOnlyList<Preempted> Made => _made;
+    public IReadOnlyList<Preempted> Made => _preempted;
 
     public NodeOccupants Occupants => _occupants;
 
@@ -34,13 +35,13 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     /// <summary>Finds capacity for a group's unplaceable tasks, and reserves it against later groups.</summary>
     /// <param name="refused">why the first task does not fit</param>
     /// <returns>the pending reason for each task</returns>
-    public IEnumerable<string> MakeRoom(Preemptor who, ServiceTask[] tasks, string refused)
+    public IEnumerable<string> MakeRoom(Preemptor preemptor, ServiceTask[] tasks, string refused)
     {
         List<EvictionPlan> plans = _claims >= MaxClaims ? [] :
         [
-            .. (who.Only is { } only ? [only] : table.All.ToArray())
-                .Where(candidate => NodeFilters.Fixed.PassAll(who.Group, candidate))
-                .Select(candidate => PlanFor(who, candidate)).OfType<EvictionPlan>(),
+            .. (preemptor.Only is { } only ? [only] : table.All.ToArray())
+                .Where(candidate => NodeFilters.Fixed.PassAll(preemptor.Group, candidate))
+                .Select(candidate => PlanFor(preemptor, candidate)).OfType<EvictionPlan>(),
         ];
         foreach (var task in tasks)
         {
@@ -49,12 +50,12 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
                 yield return refused;
                 continue;
             }
-            Take(who, best, task,
-                $"preempted by {who.Group.Request.Spec.Name}.{task.Slot} (priority {who.Priority.Level})");
+            Take(preemptor, best, task,
+                $"preempted by {preemptor.Group.Request.Spec.Name}.{task.Slot} (priority {preemptor.Priority.Level})");
             _claims++;
-            plans.RemoveAll(plan => plan == best || !who.Group.MeetsAffinities(plan.Candidate)
-                || !who.Group.MeetsDependencies(plan.Candidate));
-            if (PlanFor(who, best.Candidate) is { } next)
+            plans.RemoveAll(plan => plan == best || !preemptor.Group.MeetsAffinities(plan.Candidate)
+                || !preemptor.Group.MeetsDependencies(plan.Candidate));
+            if (PlanFor(preemptor, best.Candidate) is { } next)
                 plans.Add(next);
             yield return Waiting(best);
         }
@@ -64,7 +65,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     public void Keep(Candidate candidate, IEnumerable<ServiceId> services)
     {
         foreach (var service in services)
-            _kept.Add((candidate, service));
+            _protected.Add((candidate, service));
     }
 
     /// <summary>Prefers a node where victims are already stopping for this task, then the cheapest plan.</summary>
@@ -82,52 +83,61 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     /// <summary>The task's predecessor still holds capacity that may be free soon, so nothing is preempted.</summary>
     private bool HasLivePredecessor(ServiceTask task) =>
-        task.Restart?.Replaces is { } former && state.Task(former) is { NodeId: { } node } old
+        task.Restart?.Replaces is { } replaced && state.Task(replaced) is { NodeId: { } node } old
         && old.Status.State.HoldsResources() && state.Node(node)?.IsReady == true;
 
     private bool HasVictimsFor(Candidate candidate, ServiceTask task) =>
         _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.For == task.Id);
 
     /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
-    public EvictionPlan? WithoutVictims(SpecialNodes group, Candidate candidate) =>
-        UsageWithout(candidate, static _ => true) is var soon && FitsWith(soon, group, candidate)
-            ? new EvictionPlan(candidate, [], soon)
-            : null;
+    public EvictionPlan? WithoutVictims(SpecialNodes group, Candidate candidate)
+    {
+        var usage = UsageWithout(candidate, static _ => true);
+        return FitsWith(usage, group, candidate) ? new EvictionPlan(candidate, [], usage) : null;
+    }
 
     /// <summary>
     /// With queues, a preemption entitles its task to the capacity. The plan must therefore not count on capacity that
     /// another queue frees for its own restarts and updates.
     /// </summary>
-    public NodeUsage UsageBeforeVictims(Preemptor who, Candidate candidate) => UsageWithout(candidate, leaving =>
-        !who.HasQueue || leaving.Spec.Namespace == who.Group.Request.Spec.Namespace
-        || leaving.Holder.Eviction?.For is not null);
+    public NodeUsage UsageBeforeVictims(Preemptor preemptor, Candidate candidate) =>
+        UsageWithout(candidate, leaving => !preemptor.HasQueue
+            || leaving.Spec.Namespace == preemptor.Group.Request.Spec.Namespace
+            || leaving.Holder.Eviction?.For is not null);
 
     private NodeUsage UsageWithout(Candidate candidate, Func<Occupant, bool> counts) => _occupants.Of(candidate.Node)
         .Where(occupant => occupant.LeavesSoon(state, now) && counts(occupant))
         .Aggregate(candidate.Usage, (left, occupant) => occupant.LeftBy(left));
 
-    private EvictionPlan? PlanFor(Preemptor who, Candidate candidate)
+    private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)
     {
-        if (WithoutVictims(who.Group, candidate) is { } free)
+        if (WithoutVictims(preemptor.Group, candidate) is { } free)
             return free;
         var occupants = _occupants.Of(candidate.Node);
-        bool Fits(NodeUsage usage) => FitsWith(usage, who.Group, candidate);
-        Occupant[] lower = [.. occupants.Where(occupant => !occupant.IsLeaving && occupant.Level < who.Priority.Level
-            && occupant.Spec.Namespace == who.Group.Request.Spec.Namespace
-            && !who.Needed.Contains(occupant.Holder.ServiceId)
-            && Gate.ReasonToWait([occupant.Holder], StopCause.Preemption) is null
-            && !_kept.Contains((candidate, occupant.Holder.ServiceId)))];
+        bool Fits(NodeUsage usage) => FitsWith(usage, preemptor.Group, candidate);
+        Occupant[] lower = [.. occupants.Where(occupant => MayPreempt(preemptor, occupant, candidate))];
         if (lower.Length == 0)
             return null;
-        var soon = UsageBeforeVictims(who, candidate);
+        var usageBefore = UsageBeforeVictims(preemptor, candidate);
         var plan = Among(lower);
         if (plan is not null && ExceedsBudget(plan.Victims))
             return Among([.. lower.Where(occupant => !ExceedsBudget([occupant]))]) ?? plan;
         return plan;
 
-        EvictionPlan? Among(Occupant[] some) => VictimSearch.Find(some, soon, Fits) is { } victims
-            ? new EvictionPlan(candidate, victims, victims.Aggregate(soon, (left, victim) => victim.LeftBy(left)))
+        EvictionPlan? Among(Occupant[] some) => VictimSearch.Find(some, usageBefore, Fits) is { } victims
+            ? new EvictionPlan(
+                candidate, victims, victims.Aggregate(usageBefore, (left, victim) => victim.LeftBy(left)))
             : null;
+    }
+
+    private bool MayPreempt(Preemptor preemptor, Occupant occupant, Candidate candidate)
+    {
+        if (occupant.IsLeaving || occupant.Level >= preemptor.Priority.Level
+            || occupant.Spec.Namespace != preemptor.Group.Request.Spec.Namespace)
+            return false;
+        return !preemptor.Needed.Contains(occupant.Holder.ServiceId)
+            && Gate.ReasonToWait([occupant.Holder], StopCause.Preemption) is null
+            && !_protected.Contains((candidate, occupant.Holder.ServiceId));
     }
 
     private bool ExceedsBudget(ImmutableArray<Occupant> victims) =>
@@ -144,8 +154,8 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     }
 
     /// <summary>Marks the plan's victims, and keeps the capacity for the task during this decision.</summary>
-    /// <param name="reason">for the victims</param>
-    public void Take(Preemptor who, EvictionPlan plan, ServiceTask task, string reason)
+    /// <param name="reason">the eviction reason that is stored on the victims</param>
+    public void Take(Preemptor preemptor, EvictionPlan plan, ServiceTask task, string reason)
     {
         var node = plan.Candidate.Node;
         if (!plan.Victims.IsEmpty)
@@ -153,24 +163,28 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
             ServiceTask[] victims = [.. plan.Victims.Select(victim => victim.Holder)];
             if (StopPermit.Request(Gate, victims, StopCause.Preemption, out _) is not { } permit)
                 return;
-            _made.Add(new Preempted(task, node, [.. victims.Select(victim => permit.Evict(victim, reason, task.Id))]));
+            _preempted.Add(
+                new Preempted(task, node, [.. victims.Select(victim => permit.Evict(victim, reason, task.Id))]));
             _occupants.MarkLeaving(node, plan.Victims, victim => permit.Evict(victim, reason, task.Id));
         }
         // Keeps lower-priority tasks from taking the capacity before this task is placed.
-        Claim(who, plan.Candidate, plan.Left);
-        Keep(plan.Candidate, who.Needed);
+        Claim(preemptor, plan.Candidate, plan.Left);
+        Keep(plan.Candidate, preemptor.Needed);
         foreach (var leaving in _occupants.Of(node).Where(occupant => occupant.LeavesSoon(state, now)))
-            if (now - leaving.Overdue(state, now) is var deadline && (Deadline is null || deadline < Deadline))
+        {
+            var deadline = now - leaving.Overdue(state, now);
+            if (Deadline is null || deadline < Deadline)
                 Deadline = deadline;
+        }
     }
 
     /// <inheritdoc cref="SpecialNodes.Claim"/>
-    public void Claim(Preemptor who, Candidate candidate, NodeUsage left)
+    public void Claim(Preemptor preemptor, Candidate candidate, NodeUsage left)
     {
-        who.Group.Claim(candidate, left);
+        preemptor.Group.Claim(candidate, left);
         table.Journal.Add(candidate.Index);
-        if (who.HasQueue && !_claimed.TryAdd(who.Group.Request.Service, [candidate]))
-            _claimed[who.Group.Request.Service].Add(candidate);
+        if (preemptor.HasQueue && !_claimed.TryAdd(preemptor.Group.Request.Service, [candidate]))
+            _claimed[preemptor.Group.Request.Service].Add(candidate);
     }
 
     /// <summary>Queues serve a group in slices, and each slice must respect the claims of those before it.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Chooses the tasks that leave hot nodes: the hottest node first, and there the largest task.</summary>
+/// <summary>Chooses tasks to move off overloaded ("hot") nodes: hottest node first, then largest task.</summary>
 /// <param name="services">the services with the usage strategy whose tasks may move</param>
 internal sealed class HotNodeRelief(
     StateSnapshot state, RebalancingRun run, RebalanceScope scope, IReadOnlyDictionary<ServiceId, Service> services,
@@ -46,16 +46,20 @@ internal sealed class HotNodeRelief(
         var (load, tasks) = (node.Load!, state.TasksOn(node.Node.Id));
         var found = new List<(ServiceTask Task, long After)>();
         foreach (var sample in load.Reading.Sample!.Report.Tasks)
-            if (tasks.GetValueOrDefault(sample.TaskId.Value) is { } task && services.ContainsKey(task.ServiceId)
-                && run.MayMove(task) && NodeReading.HasRunSince(task, now - scope.MinAge)
-                && state.SharersOf(task.Id).Count == 0
-                && load.LowScoreWithout(LoadVector.Of(sample.Rates)) is var after
-                && LoadMove.IsWorthRestart(score, after, node.Usage.Tasks))
+        {
+            if (tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task || !IsMovable(task))
+                continue;
+            var after = load.LowScoreWithout(LoadVector.Of(sample.Rates));
+            if (LoadMove.IsWorthRestart(score, after, node.Usage.Tasks))
                 found.Add((task, after));
+        }
         // The largest tasks may all be too large for any target, so the attempts cover every size.
-        ServiceTask[] sorted = [.. found.OrderBy(one => one.After).ThenBy(one => one.Task.Key, StringComparer.Ordinal)
-            .Select(one => one.Task)];
+        ServiceTask[] sorted = [.. found.OrderBy(move => move.After)
+            .ThenBy(move => move.Task.Key, StringComparer.Ordinal).Select(move => move.Task)];
         var step = (sorted.Length + MaxTasksPerNode - 1) / MaxTasksPerNode;
         return [.. sorted.Where((_, at) => at % step == 0)];
     }
+
+    private bool IsMovable(ServiceTask task) => services.ContainsKey(task.ServiceId) && run.MayMove(task)
+        && NodeReading.HasRunSince(task, now - scope.MinAge) && state.SharersOf(task.Id).Count == 0;
 }

@@ -29,39 +29,42 @@ internal static class MoveReason
         var softGain = group.Request.UnmetWishes(source.Node) - group.Request.UnmetWishes(target.Node);
         if (softGain != 0)
             return softGain > 0 ? "the target node meets more of the service's soft constraints" : null;
-        var (here, there) = (branches.Of(source), branches.Of(target));
-        for (var level = branches.Parting(source, target); level < here.Length; level++)
-            if (here[level] != there[level])
-                return here[level] < there[level] ? null
-                    : $"{here[level] + 1} of its tasks in {group.Request.Branches[level].Key} "
-                        + $"{Place(group, source, level)}, {there[level]} in {Place(group, target, level)}";
+        var (atSource, atTarget) = (branches.Of(source), branches.Of(target));
+        for (var level = branches.Parting(source, target); level < atSource.Length; level++)
+        {
+            if (atSource[level] < atTarget[level])
+                return null;
+            if (atSource[level] > atTarget[level])
+                return $"{atSource[level] + 1} of its tasks in {group.Request.Branches[level].Key} "
+                    + $"{BranchName(group, source, level)}, {atTarget[level]} in {BranchName(group, target, level)}";
+        }
         if (byLoad is not null)
             return byLoad();
         if (from.TasksOfService != to.TasksOfService)
             return from.TasksOfService < to.TasksOfService ? null
                 : $"{from.TasksOfService + 1} of its tasks on {Name(source)}, {to.TasksOfService} on {Name(target)}";
-        return isShared ? null : Load(group.Request, source, target);
+        return isShared ? null : ByReservations(group.Request, source, target);
     }
 
-    private static string? Load(SchedulingRequest request, Candidate source, Candidate target)
+    private static string? ByReservations(SchedulingRequest request, Candidate source, Candidate target)
     {
         if (request is { NanoCpus: 0, MemoryBytes: 0 })
             return source.Usage.Tasks <= target.Usage.Tasks ? null
                 : $"{source.Usage.Tasks + 1} tasks of all services on {Name(source)}, {target.Usage.Tasks} on "
                     + Name(target);
-        var (cpu, cpuThere) = (NodeRank.CpuAfter(request, source), NodeRank.CpuAfter(request, target));
-        var (memory, memoryThere) = (NodeRank.MemoryAfter(request, source), NodeRank.MemoryAfter(request, target));
-        if ((request.NanoCpus > 0 && cpu - cpuThere <= MinShareGain)
-            || (request.MemoryBytes > 0 && memory - memoryThere <= MinShareGain))
+        var (cpu, targetCpu) = (NodeRank.CpuAfter(request, source), NodeRank.CpuAfter(request, target));
+        var (memory, targetMemory) = (NodeRank.MemoryAfter(request, source), NodeRank.MemoryAfter(request, target));
+        if ((request.NanoCpus > 0 && cpu - targetCpu <= MinShareGain)
+            || (request.MemoryBytes > 0 && memory - targetMemory <= MinShareGain))
             return null;
         return request.NanoCpus > 0
             ? $"{cpu / Percent:0}% of {Name(source)}'s CPUs are reserved; after the move, "
-                + $"{cpuThere / Percent:0}% of {Name(target)}'s"
+                + $"{targetCpu / Percent:0}% of {Name(target)}'s"
             : $"{memory / Percent:0}% of {Name(source)}'s memory is reserved; after the move, "
-                + $"{memoryThere / Percent:0}% of {Name(target)}'s";
+                + $"{targetMemory / Percent:0}% of {Name(target)}'s";
     }
 
-    private static string Place(SpecialNodes group, Candidate candidate, int level) =>
+    private static string BranchName(SpecialNodes group, Candidate candidate, int level) =>
         group.Request.Branches[level].ValueOf(candidate.Node) is { Length: > 0 } value ? value : "(none)";
 
     private static string Name(Candidate candidate) => candidate.Node.Description.Hostname;

@@ -4,16 +4,16 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 
 /// <summary>
 /// Rebalances opted-in services after nodes join or return, a few tasks at a time, once the nodes are stable.
-/// For services with the usage strategy, it also relieves nodes that stay hot.
+/// For services with the usage strategy, it also moves tasks off nodes that stay overloaded ("hot").
 /// </summary>
 public sealed class RebalancingController : IController
 {
     private const string All = "all";
 
-    /// <summary>The limit on concurrent moves across all services.</summary>
-    private const int Budget = 5;
+    /// <summary>Across all services.</summary>
+    private const int MaxMovesInProgress = 5;
 
-    /// <summary>More than the budget, so that noise in the order of hot nodes interrupts no observation.</summary>
+    /// <summary>More than can start, so that noise in the order of hot nodes interrupts no observation.</summary>
     private const int ObservedMoves = 50;
 
     /// <summary>How long node states must be stable first, because nodes often return together.</summary>
@@ -28,7 +28,7 @@ public sealed class RebalancingController : IController
     /// <summary>Limits how often one slot restarts when its load keeps changing.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromMinutes(5);
 
-    /// <summary>Since when each node has had such a move. Not stored: a new leader observes for itself.</summary>
+    /// <summary>Since when each node has had a load-based move. In memory only: a new leader starts over.</summary>
     private Dictionary<NodeId, DateTimeOffset> _movableSince = [];
 
     /// <summary>Whether a service had opted in at the last decision. Otherwise no task matters.</summary>
@@ -52,7 +52,7 @@ public sealed class RebalancingController : IController
             return new([], null);
         if (LastChange(state, now) is { } last && last + Settling > now)
             return new([], last + Settling);
-        var scope = new RebalanceScope(services, Budget, WithLocalData: false)
+        var scope = new RebalanceScope(services, MaxMovesInProgress, WithLocalData: false)
         {
             WithGivenUp = false, MinAge = MinAge,
         };
@@ -63,16 +63,18 @@ public sealed class RebalancingController : IController
         var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
         foreach (var move in plan.Moves)
             _movableSince.Remove(move.From.Id);
-        return new(
-            [
-                .. plan.Moves.GroupBy(move => move.Service.Id)
-                    .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }),
-            ],
-            byUsage.Length > 0 ? now + LoadCheckPeriod
-            : plan.LeftAlone.Any(left => left.Passes) ? now + Settling
-            : CooldownEnd(state, services, now));
+        ImmutableArray<Transaction> transactions =
+        [
+            .. plan.Moves.GroupBy(move => move.Service.Id)
+                .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }),
+        ];
+        if (byUsage.Length > 0)
+            return new(transactions, now + LoadCheckPeriod);
+        var hasTemporaryObstacle = plan.LeftAlone.Any(skipped => skipped.Passes);
+        return new(transactions, hasTemporaryObstacle ? now + Settling : CooldownEnd(state, services, now));
     }
 
+    /// <summary>Plans moves without starting them, to record which nodes have a load-based move.</summary>
     private void Observe(ReconcileContext context, RebalanceScope scope, Dictionary<NodeId, DateTimeOffset> before)
     {
         foreach (var move in Rebalancer.Plan(context.State, scope, context.Now, context.Usage).Moves)

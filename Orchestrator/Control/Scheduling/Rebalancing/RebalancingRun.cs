@@ -6,7 +6,10 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Control.Scheduling.Rebalancing;
 
-/// <summary>Finds moves one at a time, each in the state that results from the earlier ones.</summary>
+/// <summary>
+/// Finds moves one at a time, each in the simulated state that results from the earlier ones. A task moves together
+/// with its sharers: the tasks that use its network or volumes.
+/// </summary>
 internal sealed class RebalancingRun
 {
     /// <summary>Limits the source nodes tried per move, fullest first.</summary>
@@ -57,12 +60,12 @@ internal sealed class RebalancingRun
         }
     }
 
-    /// <summary>Moves the task off a hot node, if the scheduler's choice stays clearly cooler.</summary>
+    /// <summary>Moves the task off an overloaded node, if the scheduler's choice stays clearly less loaded.</summary>
     public TaskMove? Relieve(Service service, ServiceTask task, Candidate source)
     {
         _pools.Trim();
         return FindMove(SchedulingRequest.Of(service, _state), task, source, relieves: true) is { } found
-            && After(task, found) is { } state
+            && StateAfter(task, found) is { } state
             ? ApplyMove(service, task, found, state)
             : null;
     }
@@ -77,9 +80,9 @@ internal sealed class RebalancingRun
             .GroupBy(task => task.NodeId!.Value.Value, StringComparer.Ordinal)
             .ToDictionary(node => node.Key, node => node.OrderByDescending(task => task.Meta.CreatedAt)
                 .ThenBy(task => task.Key, StringComparer.Ordinal).First(), StringComparer.Ordinal);
-        foreach (var source in FullestFirst(tasks.Keys, StandingOf(request)).Take(MaxSources))
+        foreach (var source in FullestFirst(tasks.Keys, ReadGroup(request)).Take(MaxSources))
             if (FindMove(request, tasks[source.Node.Key], source, relieves: false) is { } found
-                && After(tasks[source.Node.Key], found) is { } state)
+                && StateAfter(tasks[source.Node.Key], found) is { } state)
                 return ApplyMove(service, tasks[source.Node.Key], found, state);
         return null;
     }
@@ -95,13 +98,17 @@ internal sealed class RebalancingRun
         if (_state.Service(moving.ServiceId) is not { } service || _state.TasksOf(service.Id).Values.Any(task =>
             task.Restart?.Replaces == moving.Id && task.NodeId is not null && task.Status.State.HoldsResources()))
             return null;
-        var group = StandingOf(SchedulingRequest.Of(service, _state), source);
-        return NodeFilters.Cluster.PassAll(group, source)
-            ? new RankedPlacement(group, _pools.For(group), _table).PlaceNext()
-            : null;
+        var group = ReadGroup(SchedulingRequest.Of(service, _state), source);
+        return PlaceReplacement(group, source);
     }
 
-    /// <summary>One sample may be a lull, so the target must also have room for the service's usual usage.</summary>
+    /// <summary>Both tasks overlap for a while, so the replacement cannot reuse cluster-wide resources.</summary>
+    private Candidate? PlaceReplacement(SpecialNodes group, Candidate source) =>
+        NodeFilters.Cluster.PassAll(group, source)
+            ? new RankedPlacement(group, _pools.For(group), _table).PlaceNext()
+            : null;
+
+    /// <summary>One sample may be unusually low, so the target must also fit the service's usual usage.</summary>
     private LoadMove LoadOf(IEnumerable<ServiceTask> tasks)
     {
         var (freed, added) = (default(LoadVector), default(LoadVector));
@@ -132,7 +139,39 @@ internal sealed class RebalancingRun
     }
 
     /// <summary>Removes a task from its node and finds where the scheduler would place it now.</summary>
-    private Found? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool relieves)
+    private FoundMove? FindMove(SchedulingRequest request, ServiceTask task, Candidate source, bool relieves)
+    {
+        var load = TakeOffNode(request, task, source);
+        var group = ReadGroup(request, source);
+        var target = PlaceReplacement(group, source);
+        var grant = group.LastGrant;
+        string? reason = null;
+        var dependsOnLoad = false;
+        if (target is not null && target != source)
+        {
+            Refresh(target);
+            group = ReadGroup(request, source);
+            reason = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
+                isShared: _state.SharersOf(task.Id).Count > 0,
+                byLoad: request.Demand is null ? null : ByLoad);
+        }
+        Refresh(source);
+        // A nominated node's free capacity is kept for a pending task, so the replacement might return to its source.
+        return reason is null || _nominated.Contains(target!.Node.Id)
+            ? null
+            : new FoundMove(target, grant, reason, load, dependsOnLoad);
+
+        string? ByLoad()
+        {
+            dependsOnLoad = true;
+            if (_scope.LoadSources?.Contains(source.Node.Id) == false)
+                return null;
+            return relieves ? load.ForRelief(source, target) : load.ForAvailability(group, source, target);
+        }
+    }
+
+    /// <summary>Subtracts the task from the source's usage and load, until the source is refreshed.</summary>
+    private LoadMove TakeOffNode(SchedulingRequest request, ServiceTask task, Candidate source)
     {
         var load = default(LoadMove);
         if (_table.Loads.IsActive)
@@ -142,80 +181,52 @@ internal sealed class RebalancingRun
         }
         source.Usage = source.Usage.WithTask(request.Spec, task, -1);
         _table.Journal.Add(source.Index);
-        var group = StandingOf(request, source);
-        // Both tasks overlap for a while, so the replacement cannot reuse the old task's cluster resources.
-        var target = NodeFilters.Cluster.PassAll(group, source)
-            ? new RankedPlacement(group, _pools.For(group), _table).PlaceNext()
-            : null;
-        var grant = group.LastGrant;
-        string? why = null;
-        var dependsOnLoad = false;
-        if (target is not null && target != source)
-        {
-            Refresh(target);
-            group = StandingOf(request, source);
-            why = MoveReason.Of(group, new BranchCounts(group, _pools.For(group)), source, target,
-                isShared: _state.SharersOf(task.Id).Count > 0,
-                byLoad: request.Demand is null ? null : ByLoad);
-        }
-        Refresh(source);
-        // The free capacity of a nominated node is set aside, so the replacement might return to its source.
-        return why is null || _nominated.Contains(target!.Node.Id)
-            ? null
-            : new Found(target, grant, why, load, dependsOnLoad);
-
-        string? ByLoad()
-        {
-            dependsOnLoad = true;
-            return _scope.LoadSources?.Contains(source.Node.Id) == false ? null
-                : relieves ? load.ForRelief(source, target)
-                : load.ForAvailability(group, source, target);
-        }
+        return load;
     }
 
     /// <summary>The state after the task and its sharers have moved.</summary>
     /// <returns>null if a sharer cannot be placed</returns>
-    private StateSnapshot? After(ServiceTask task, Found found)
+    private StateSnapshot? StateAfter(ServiceTask task, FoundMove found)
     {
-        var followers = SharedTasks.FollowersOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
-        var builder = new StateBuilder(_state, changes: 1 + followers.Length);
+        var sharers = SharedTasks.FollowersOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
+        var builder = new StateBuilder(_state, changes: 1 + sharers.Length);
         builder.Put(Table.Tasks, task, task with { NodeId = found.Target.Node.Id, Grant = found.Grant });
-        foreach (var follower in followers)
-            builder.Put(Table.Tasks, follower, follower with
+        foreach (var sharer in sharers)
+            builder.Put(Table.Tasks, sharer, sharer with
             {
                 NodeId = null, Grant = null, Status = new TaskStatus { State = TaskState.Pending },
             });
         var state = builder.Build(_state.Index);
         // A sharer may be tried before the sharer that it depends on, and then needs another round.
-        for (var waiting = followers; waiting.Length > 0;)
+        for (var waiting = sharers; waiting.Length > 0;)
         {
             var left = waiting.Length;
-            state = Follow(state, waiting);
-            waiting = [.. waiting.Where(follower => state.Task(follower.Id)!.NodeId is null)];
+            state = PlaceSharers(state, waiting);
+            waiting = [.. waiting.Where(sharer => state.Task(sharer.Id)!.NodeId is null)];
             if (waiting.Length == left)
                 return null;
         }
         return state;
     }
 
-    private StateSnapshot Follow(StateSnapshot state, ServiceTask[] followers)
+    private StateSnapshot PlaceSharers(StateSnapshot state, ServiceTask[] sharers)
     {
         var placed = new Scheduler().Decide(state, _now, seed: _state.Index, usage: _usage).Placed
-            .ToDictionary(each => each.Task.Id);
-        var builder = new StateBuilder(state, followers.Length);
-        foreach (var follower in followers)
-            if (placed.TryGetValue(follower.Id, out var found))
-                builder.Put(Table.Tasks, state.Task(follower.Id), follower with
+            .ToDictionary(placement => placement.Task.Id);
+        var builder = new StateBuilder(state, sharers.Length);
+        foreach (var sharer in sharers)
+            if (placed.TryGetValue(sharer.Id, out var found))
+                builder.Put(Table.Tasks, state.Task(sharer.Id), sharer with
                 {
                     NodeId = found.Node.Id, Grant = found.Grant,
                 });
         return builder.Build(_state.Index);
     }
 
-    private TaskMove ApplyMove(Service service, ServiceTask task, Found found, StateSnapshot after)
+    private TaskMove ApplyMove(Service service, ServiceTask task, FoundMove found, StateSnapshot after)
     {
         var source = _table.Find(task.NodeId!.Value.Value)!;
-        var changed = SharedTasks.FollowersOf(task, _state).Select(follower => after.Task(follower.Id)!.NodeId)
+        var changed = SharedTasks.FollowersOf(task, _state).Select(sharer => after.Task(sharer.Id)!.NodeId)
             .Select(node => _table.Find(node!.Value.Value)!);
         _state = after;
         _neighbours = new Neighbours(_state, _table);
@@ -234,7 +245,7 @@ internal sealed class RebalancingRun
         };
     }
 
-    private SpecialNodes StandingOf(SchedulingRequest request, Candidate? leaving = null)
+    private SpecialNodes ReadGroup(SchedulingRequest request, Candidate? leaving = null)
     {
         var group = new SpecialNodes(request, _table, _neighbours, _networks).Read(_state, _now);
         if (leaving is not null)
@@ -252,5 +263,5 @@ internal sealed class RebalancingRun
     }
 
     /// <param name="Grant">the task's grant on the target node</param>
-    private sealed record Found(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load, bool DependsOnLoad);
+    private sealed record FoundMove(Candidate Target, TaskGrant? Grant, string Why, LoadMove Load, bool DependsOnLoad);
 }

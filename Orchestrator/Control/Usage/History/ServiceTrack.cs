@@ -3,10 +3,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Sums the samples of one service's tasks, and notices its deployments, scaling and OOM kills.</summary>
+/// <summary>Sums the usage samples of one service's tasks, and records deployments, scaling and OOM kills.</summary>
 internal sealed class ServiceTrack(ServiceId id)
 {
-    /// <summary>With fewer of the tasks sampled, an estimate of the sum could look like a change of load.</summary>
+    /// <summary>If a smaller share of the tasks is sampled, an extrapolated sum could mimic a change of load.</summary>
     private const double MinCoverage = 0.8;
 
     /// <summary>A throttled task is measured slightly below its limit.</summary>
@@ -43,14 +43,11 @@ internal sealed class ServiceTrack(ServiceId id)
     public void EndSample(
         StateSnapshot state, Service service, UsageSnapshot usage, DateTimeOffset since, DateTimeOffset now)
     {
-        FollowSpec(state, service, since, now.ToUnixTimeSeconds());
-        FollowFailures(state, since);
+        RecordSpecChanges(state, service, since, now.ToUnixTimeSeconds());
+        RecordOomKills(state, since);
         // A task needs two readings before it is reported.
         CountTasks(state, now - (2 * usage.Period) - TimeSpan.FromSeconds(5));
-        var scale = _sums.Count == 0 ? (_running == 0 ? 1 : double.NaN)
-            : _sums.Count >= _expected ? 1
-            : _sums.Count >= MinCoverage * _expected ? (double)_expected / _sums.Count
-            : double.NaN;
+        var scale = ExtrapolationFactor();
         _step.Add(UsageMetric.Cpu, _sums.Cpu * scale);
         _step.Add(UsageMetric.Memory, _sums.Memory * scale);
         _step.Add(UsageMetric.NetworkIn, _sums.NetworkIn * scale);
@@ -76,7 +73,17 @@ internal sealed class ServiceTrack(ServiceId id)
         (_step, _mark) = (default, null);
     }
 
-    private void FollowSpec(StateSnapshot state, Service service, DateTimeOffset since, long now)
+    /// <summary>Scales the sums up for tasks without a sample. NaN if too many are missing.</summary>
+    private double ExtrapolationFactor()
+    {
+        if (_sums.Count == 0)
+            return _running == 0 ? 1 : double.NaN;
+        if (_sums.Count >= _expected)
+            return 1;
+        return _sums.Count >= MinCoverage * _expected ? (double)_expected / _sums.Count : double.NaN;
+    }
+
+    private void RecordSpecChanges(StateSnapshot state, Service service, DateTimeOffset since, long now)
     {
         var replicas = state.ScaledSpecOf(service).Mode.AtOnce;
         if (_service is null)
@@ -92,11 +99,11 @@ internal sealed class ServiceTrack(ServiceId id)
                 Add(HistoryMark.Scaling(now, _replicas, replicas));
         }
         if (!ReferenceEquals(service, _service))
-            _cpuLimit = service.Spec.Template.TotalLimits() is { NanoCpus: > 0 and var nano } ? nano / 1e9 : double.NaN;
+            _cpuLimit = service.Spec.Template.TotalLimits() is { NanoCpus: > 0 } max ? max.NanoCpus / 1e9 : double.NaN;
         (_service, _replicas) = (service, replicas);
     }
 
-    private void FollowFailures(StateSnapshot state, DateTimeOffset since)
+    private void RecordOomKills(StateSnapshot state, DateTimeOffset since)
     {
         var failures = state.FailuresOf(id);
         if (ReferenceEquals(failures, _failures))

@@ -49,7 +49,7 @@ public static class Recommender
 
     private static readonly TimeSpan MinDuration = TimeSpan.FromMinutes(5);
 
-    /// <summary>Less may lack the daily peak. An hour of gaps is allowed for.</summary>
+    /// <summary>A shorter history may miss the daily peak. Allows for one hour of gaps.</summary>
     private static readonly TimeSpan FullDuration = TimeSpan.FromHours(23);
 
     /// <param name="maxCpuLimit">in billionths of a core: an engine refuses a limit above its host's cores</param>
@@ -112,12 +112,16 @@ public static class Recommender
             RoundUp(Math.Max(peak * LimitMargin, peak + MinHeadroom), Mebibyte));
     }
 
-    /// <summary>A percentage refers to the reservation, else to the limit, so a new limit needs a reservation.
+    /// <summary>
+    /// Preserves the base of an autoscaling percentage: the reservation, or without one the limit. A higher limit
+    /// therefore turns the old limit into a reservation.
     /// </summary>
-    private static ResourceSetting KeepingBase(ResourceSetting current, ResourceSetting proposed) =>
-        current.Reservation > 0
-            ? new(current.Reservation, proposed.Limit == 0 ? 0 : Math.Max(proposed.Limit, current.Reservation))
-            : proposed.Limit > current.Limit ? new(current.Limit, proposed.Limit) : current;
+    private static ResourceSetting KeepingBase(ResourceSetting current, ResourceSetting proposed)
+    {
+        if (current.Reservation > 0)
+            return new(current.Reservation, proposed.Limit == 0 ? 0 : Math.Max(proposed.Limit, current.Reservation));
+        return proposed.Limit > current.Limit ? new(current.Limit, proposed.Limit) : current;
+    }
 
     private static long RoundUp(double value, long unit) => Math.Max(1, (long)Math.Ceiling(value / unit)) * unit;
 }

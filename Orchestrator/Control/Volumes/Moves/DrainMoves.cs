@@ -4,10 +4,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>Starts the moves of a drain, one at a time for each node. Pure.</summary>
+/// <summary>Starts the volume moves of a node drain, one at a time for each node. Pure.</summary>
 internal static class DrainMoves
 {
-    /// <summary>For one volume in one drain.</summary>
+    /// <summary>The number of target nodes tried for one volume in one drain.</summary>
     private const int MaxTargets = 5;
 
     private static readonly TimeSpan SourceWaitLimit = TimeSpan.FromMinutes(10);
@@ -24,7 +24,7 @@ internal static class DrainMoves
             && !failed.Contains(copy.Name) && !IsCache(state, copy));
     }
 
-    /// <summary>Its row keeps the current drain from trying the volumes again.</summary>
+    /// <summary>Such a move's record keeps the current drain from retrying the volumes.</summary>
     public static bool IsFailureOfDrain(StateSnapshot state, VolumeMove move) =>
         move.Phase > VolumeMovePhase.Completed && IsOfCurrentDrain(state, move);
 
@@ -37,26 +37,33 @@ internal static class DrainMoves
         if (MayRecover(node, SourceWaitLimit, now)
             || MoveRecords.AllIn(state).Any(move => !move.IsOver && move.Source == node.Id))
             return [];
+        // A volume with a hold is reserved by another backup, restore or move.
         var group = Remaining(state, node).Where(copy => copy.Hold is null)
             .Select(copy => new MoveGroup(state, [copy], now))
-            .FirstOrDefault(one => one.Copies.All(copy => copy.Hold is null) && !AwaitsStandbys(state, one));
-        if (group is null)
-            return [];
+            .FirstOrDefault(next => next.Copies.All(copy => copy.Hold is null) && !AwaitsStandbys(state, next));
+        return group is null ? [] : Start(state, node, group, id, now);
+    }
+
+    /// <summary>Starts the move to the best untried node. Otherwise waits for a node to recover, or fails.</summary>
+    private static ImmutableArray<Change> Start(
+        StateSnapshot state, Node node, MoveGroup group, string id, DateTimeOffset now)
+    {
         var move = MoveRecords.RowOf(group, id, now) with { Drain = Draining.MoveRequestOf(node)! };
         var tried = FailuresOf(state, node).Where(failure => failure.Volumes.Intersect(move.Volumes).Any())
             .Select(failure => failure.Target).ToHashSet();
         var reason = group.Obstacle() ?? (tried.Count >= MaxTargets ? $"gave up after {MaxTargets} nodes" : null);
         if (reason is not null)
             return Failure(move, reason);
-        foreach (var target in TargetsOf(state, group).Where(one => !tried.Contains(one.Id)))
+        foreach (var target in TargetsOf(state, group).Where(other => !tried.Contains(other.Id)))
             if (group.RefusalBy(target) is { } refusal)
                 reason ??= $"no node can take it; for example, {refusal}";
             else
                 return MoveRecords.Begin(state, group, target, move);
-        return state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
-            && !tried.Contains(other.Id) && MayRecover(other, TargetWaitLimit, now))
-            ? []
-            : Failure(move, reason ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
+        var mayGetTarget = state.Nodes.Values.Any(other => other.Spec.Availability == Availability.Active
+            && !tried.Contains(other.Id) && MayRecover(other, TargetWaitLimit, now));
+        if (mayGetTarget)
+            return [];
+        return Failure(move, reason ?? (tried.Count > 0 ? "no other node is available" : "no node is active"));
     }
 
     private static bool AwaitsStandbys(StateSnapshot state, MoveGroup group)

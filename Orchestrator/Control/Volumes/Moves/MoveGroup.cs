@@ -7,15 +7,15 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>
-/// The copies on one node that must move together, because tasks mount several of them, and the slots that follow
-/// them. Pure.
+/// The volumes ("copies") on one node that must move together, because tasks mount several of them, and the slots that
+/// move with them. Pure.
 /// </summary>
 internal sealed class MoveGroup
 {
     private const int MaxVolumes = 100;
 
     private readonly StateSnapshot _state;
-    private readonly VolumeUsers _view;
+    private readonly VolumeUsers _users;
     private readonly DateTimeOffset _now;
     private readonly List<Volume> _copies;
 
@@ -26,27 +26,14 @@ internal sealed class MoveGroup
 
     public MoveGroup(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
-        (_state, _view, _now, _copies) = (state.Unscoped, new(state), now, [.. copies]);
+        (_state, _users, _now, _copies) = (state.Unscoped, new(state), now, [.. copies]);
         var draft = new VolumeDraft(_state, now);
+        // A transitive closure: the list grows while it is read.
         for (var at = 0; at < _copies.Count; at++)
         {
             _copies.AddRange(PartnersInRemovedServices(_copies[at]));
             foreach (var task in UsersOf(_copies[at]))
-            {
-                if (_state.Service(task.ServiceId) is not { } service)
-                    continue;
-                if (service.Spec.Mode.IsPerNode)
-                {
-                    _globalUser = task;
-                    continue;
-                }
-                var successor = SuccessorIn(service, task.Slot);
-                _successors.TryAdd((service.Id, task.Slot), successor);
-                foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, successor)))
-                    if (draft.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
-                        && !_copies.Exists(copy => copy.Name == other.Name))
-                        _copies.Add(other);
-            }
+                AddUser(task, draft);
         }
     }
 
@@ -73,13 +60,13 @@ internal sealed class MoveGroup
             return $"the global service {_state.SpecOf(_globalUser).Name} uses it, and its tasks cannot change nodes";
         foreach (var copy in _copies)
         {
-            if (_view.IsMissing(copy) || !copy.IsCreated)
+            if (_users.IsMissing(copy) || !copy.IsCreated)
                 return $"volume {copy.PlainName} does not exist on node {copy.Hostname}";
             // The move would make the copy the newest one.
             if (new PendingReports(_state, _now).ReasonToWait(copy.Name, failsOver: false) is { } pending)
                 return pending;
             if (_state.Standalones.Values.FirstOrDefault(
-                one => one.NodeId == copy.NodeId && one.Volumes.Contains(copy.EngineName)) is { } container)
+                    user => user.NodeId == copy.NodeId && user.Volumes.Contains(copy.EngineName)) is { } container)
                 return $"container {(container.Name.Length > 0 ? container.Name : container.ContainerId)} uses volume "
                     + $"{copy.PlainName}, and cannot follow it: remove that container first";
         }
@@ -91,7 +78,7 @@ internal sealed class MoveGroup
     }
 
     /// <summary>Runs the scheduler's filters on the state as it would be after the move.</summary>
-    /// <returns>null if the node takes the copies and all their tasks</returns>
+    /// <returns>null if the node accepts the copies and all their tasks</returns>
     public string? RefusalBy(Node target)
     {
         var name = target.Description.Hostname;
@@ -108,7 +95,31 @@ internal sealed class MoveGroup
             var hold = new VolumeHold { Table = Table.VolumeMoves, Operation = "trial", Reason = "" };
             VolumeSwitch.Complete(draft, VolumeSwitch.Begin(draft, copy.Name, target, hold), [copy]);
         }
-        var state = After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]);
+        return RefusalOfTasks(After(_state, [.. draft.Changes, .. RunningTasks().Select(Change.Delete)]), target);
+    }
+
+    /// <summary>Records the task's slot, and adds the other volumes that it mounts on the node.</summary>
+    private void AddUser(ServiceTask task, VolumeDraft draft)
+    {
+        if (_state.Service(task.ServiceId) is not { } service)
+            return;
+        if (service.Spec.Mode.IsPerNode)
+        {
+            _globalUser = task;
+            return;
+        }
+        var successor = SuccessorIn(service, task.Slot);
+        _successors.TryAdd((service.Id, task.Slot), successor);
+        foreach (var mount in VolumeMounts.Of(_state, task).AddRange(VolumeMounts.Of(_state, successor)))
+            if (draft.ActiveOn(mount.Name, _copies[0].NodeId) is { } other
+                && !_copies.Exists(copy => copy.Name == other.Name))
+                _copies.Add(other);
+    }
+
+    /// <summary>Places the tasks on the target one by one, so that each sees the earlier ones.</summary>
+    private string? RefusalOfTasks(StateSnapshot state, Node target)
+    {
+        var name = target.Description.Hostname;
         foreach (var task in _successors.Values.OrderBy(task => Dependencies.Of(_state.SpecOf(task)).Length))
         {
             var revision = state.Revision(task.ServiceId, task.Revision)!;
@@ -155,7 +166,7 @@ internal sealed class MoveGroup
         _copies.SelectMany(copy => VolumeHolds.UsersOf(_state, copy)).DistinctBy(task => task.Id);
 
     /// <summary>Includes the slots of services that were scaled down, which keep their data.</summary>
-    private IEnumerable<ServiceTask> UsersOf(Volume copy) => _view.UsersOf(copy)
+    private IEnumerable<ServiceTask> UsersOf(Volume copy) => _users.UsersOf(copy)
         .Concat(VolumeHolds.UsersOf(_state, copy).Where(VolumeMounts.NeedsVolumes))
         .Concat(
             from slot in copy.Slots

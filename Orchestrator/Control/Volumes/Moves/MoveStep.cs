@@ -7,7 +7,11 @@ internal sealed record MoveDecision(ImmutableArray<Change> Changes, TransferComm
     public static MoveDecision Nothing { get; } = new([]);
 }
 
-/// <summary>The state machine of a move: decides its next step. Pure; one instance a decision.</summary>
+/// <summary>
+/// The state machine of a volume move. Data is copied in passes while the tasks run. Then the tasks stop, a final pass
+/// copies the rest, the volume switches to the target, and the tasks start there. A hold reserves the source and
+/// target volumes meanwhile. Pure; one instance for each decision.
+/// </summary>
 /// <param name="transfer">null if this leader has no streams for the move</param>
 internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferStatus? transfer, DateTimeOffset now)
 {
@@ -15,7 +19,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     private const int MaxStops = 3;
     private const int MaxLivePasses = 10;
 
-    /// <summary>A further pass is not worth its walk once the changes are this small.</summary>
+    /// <summary>Once the changes are this small, another pass is not worth scanning all files.</summary>
     private const long SmallChangeBytes = 8 << 20;
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromSeconds(2);
@@ -28,7 +32,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     private static readonly TimeSpan StartLimit = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan Retention = TimeSpan.FromDays(1);
 
-    /// <summary>Beyond the grace period. Nodes may take a minute to stop sending connections to a task.</summary>
+    /// <summary>Added to the grace period. Nodes may take a minute to stop sending connections to a task.</summary>
     private static readonly TimeSpan StopLimit = TimeSpan.FromMinutes(2);
 
     private readonly VolumeDraft _draft = new(state, now);
@@ -47,7 +51,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     public MoveDecision Decide()
     {
         if (!move.IsBeforeSwitch)
-            return transfer is not null ? new([], TransferCommand.Close) : move.IsOver ? Expire() : AwaitStart();
+            return AfterSwitch();
         if (move.IsCancelRequested || (move.Drain.Length > 0 && state.Node(move.Source) is { } source
             && Draining.MoveRequestOf(source) is null))
             return End(VolumeMovePhase.Cancelled, "");
@@ -59,37 +63,58 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             return Interrupt($"node {down.Description.Hostname} is down");
         if (Sources.Any(copy => copy.Hold!.IsBroken))
             return Interrupt(Suspensions.ResumedError);
-        if (transfer is null)
-            return move.Phase != VolumeMovePhase.Preparing ? Interrupt("the leader changed")
-                : move.Message.Length > 0 && SinceUpdate < RetryDelay ? MoveDecision.Nothing
-                : new([], TransferCommand.Open);
-        if (transfer.IsBusy)
-            return now - transfer.ActiveAt > (transfer.IsFinal ? FinalStallLimit : LiveStallLimit)
+        return transfer is null ? OpenTransfer() : Advance(transfer);
+    }
+
+    private MoveDecision AfterSwitch()
+    {
+        if (transfer is not null)
+            return new([], TransferCommand.Close);
+        return move.IsOver ? Expire() : AwaitStart();
+    }
+
+    private MoveDecision OpenTransfer()
+    {
+        if (move.Phase != VolumeMovePhase.Preparing)
+            return Interrupt("the leader changed");
+        var awaitsRetry = move.Message.Length > 0 && SinceUpdate < RetryDelay;
+        return awaitsRetry ? MoveDecision.Nothing : new([], TransferCommand.Open);
+    }
+
+    private MoveDecision Advance(TransferStatus status)
+    {
+        if (status.IsBusy)
+            return now - status.ActiveAt > (status.IsFinal ? FinalStallLimit : LiveStallLimit)
                 ? Interrupt("the transfer has stalled")
-                : ReportProgress(transfer);
+                : ReportProgress(status);
         // This write proves that the attempt is still the current one, after its receiver has replaced all others.
-        if (!transfer.IsStarted)
+        if (!status.IsStarted)
             return new([Update(In(VolumeMovePhase.Copying) with
             {
-                Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = transfer.TotalBytes,
+                Attempts = move.Attempts + 1, Pass = 0, Bytes = 0, TotalBytes = status.TotalBytes,
             })], TransferCommand.Start);
         return move.Phase switch
         {
-            VolumeMovePhase.Copying when IsWorthAnotherPass(transfer) => new([], TransferCommand.Pass),
+            VolumeMovePhase.Copying when IsWorthAnotherPass(status) => new([], TransferCommand.Pass),
             VolumeMovePhase.Stopping => AwaitStop(),
-            VolumeMovePhase.Finishing => transfer.IsFinal ? Switch() : new([], TransferCommand.FinalPass),
-            _ => Stop(transfer),
+            VolumeMovePhase.Finishing => status.IsFinal ? Switch() : new([], TransferCommand.FinalPass),
+            _ => Stop(status),
         };
     }
 
     private static bool IsWorthAnotherPass(TransferStatus last) => last.Passes < 2
         || (last.Passes < MaxLivePasses && last.Bytes > SmallChangeBytes && last.Bytes < last.PreviousBytes * 0.75);
 
-    private string? LostCopy() => state.Node(move.Source) is null ? MoveGroup.ObstacleOn(null, move.SourceName)
-        : state.Node(move.Target!.Value) is null ? MoveGroup.ObstacleOn(null, move.TargetName)
-        : Sources.Count(copy => copy.IsActive) < move.Volumes.Length || Targets.Length < move.Volumes.Length
+    private string? LostCopy()
+    {
+        if (state.Node(move.Source) is null)
+            return MoveGroup.ObstacleOn(null, move.SourceName);
+        if (state.Node(move.Target!.Value) is null)
+            return MoveGroup.ObstacleOn(null, move.TargetName);
+        return Sources.Count(copy => copy.IsActive) < move.Volumes.Length || Targets.Length < move.Volumes.Length
             ? "a failover, a rejoined node or a recovery of the cluster has changed the volume"
-        : null;
+            : null;
+    }
 
     private MoveDecision ReportProgress(TransferStatus busy) => busy.IsStarted && SinceUpdate >= ProgressInterval
         && (busy.Passes, busy.Bytes) != (move.Pass, move.Bytes)
@@ -180,8 +205,10 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
             task is { Run: 0, Status.State: not TaskState.Running } && VolumeMounts.NeedsVolumes(task)
             && VolumeMounts.Of(state, task).Any(mount => copies.Any(copy => copy.Name == mount.Name
                 && (copy.IsBound || copy.Slots.Contains(state.NameOf(task))))));
-        return late is null ? new([Update(In(VolumeMovePhase.Completed))])
-            : InPhase < StartLimit ? MoveDecision.Nothing
+        if (late is null)
+            return new([Update(In(VolumeMovePhase.Completed))]);
+        return InPhase < StartLimit
+            ? MoveDecision.Nothing
             : new([Update(In(VolumeMovePhase.Completed, $"task {state.NameOf(late)} has not started yet"))]);
     }
 
@@ -223,17 +250,20 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
 
     private bool IsSourceIntact()
     {
-        var view = new VolumeUsers(state);
+        var volumeUsers = new VolumeUsers(state);
         return transfer?.FailedNode != move.Source
             && state.Node(move.Source) is { IsReady: true, Description.RuntimeError.Length: 0 }
-            && Sources.Count(copy => copy.IsActive && !view.IsMissing(copy)) == move.Volumes.Length;
+            && Sources.Count(copy => copy.IsActive && !volumeUsers.IsMissing(copy)) == move.Volumes.Length;
     }
 
-    /// <summary>The row leaves its drain when that ends, because a later drain may have the same request.</summary>
-    private MoveDecision Expire() =>
-        move.Drain.Length > 0 && !DrainMoves.IsOfCurrentDrain(state, move) ? new([Update(move with { Drain = "" })])
-        : InPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move) ? new([Change.Delete(move)])
-        : MoveDecision.Nothing;
+    private MoveDecision Expire()
+    {
+        // Detaches the record from a finished drain, because a later drain may have the same request.
+        if (move.Drain.Length > 0 && !DrainMoves.IsOfCurrentDrain(state, move))
+            return new([Update(move with { Drain = "" })]);
+        var isExpired = InPhase > Retention && !DrainMoves.IsFailureOfDrain(state, move);
+        return isExpired ? new([Change.Delete(move)]) : MoveDecision.Nothing;
+    }
 
     private VolumeMove In(VolumeMovePhase phase, string message = "") =>
         move with { Phase = phase, PhaseSince = now, Message = message };
