@@ -21,7 +21,7 @@ public interface IController
     /// <summary>Reconciles one key. Each part is proposed as an independent transaction.</summary>
     ControllerDecision Decide(ReconcileContext context, string key);
 
-    /// <summary>Something other than the state needs a decision for the key. <see cref="Decide"/> follows.</summary>
+    /// <summary>An event outside the state requires a decision for the key. <see cref="Decide"/> follows.</summary>
     void Request(string key)
     {
     }
@@ -54,8 +54,8 @@ public sealed record ControllerDecision(ImmutableArray<Transaction> Parts, DateT
         return new(parts.ToImmutable(), decision.WakeAt);
     }
 
-    private static bool HaveSameSlot(Change one, Change other) =>
-        one.Value is ServiceTask first && other.Value is ServiceTask second && first.Place == second.Place;
+    private static bool HaveSameSlot(Change previous, Change other) =>
+        previous.Value is ServiceTask first && other.Value is ServiceTask second && first.Place == second.Place;
 }
 
 /// <summary>A reconciler's result: related changes, and when to reconcile again without a state change.</summary>

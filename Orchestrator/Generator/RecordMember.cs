@@ -15,7 +15,7 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
     public int Slot => slot;
 
     /// <summary>The keyed properties of a record, its own and the inherited ones, by slot.</summary>
-    public static IReadOnlyList<RecordMember> Of(INamedTypeSymbol record, ICollection<string> refusals)
+    public static IReadOnlyList<RecordMember> Of(INamedTypeSymbol record, ICollection<string> errors)
     {
         var members = new SortedDictionary<int, RecordMember>();
         foreach (var property in PropertiesOf(record))
@@ -23,12 +23,12 @@ internal sealed class RecordMember(IPropertySymbol property, int slot)
             if (KeyOf(property) is not { } key)
             {
                 if (property.SetMethod is { DeclaredAccessibility: Accessibility.Public })
-                    refusals.Add(RefusedRecord.Of(property, "can be set but has no [Key], so its value would be lost"));
+                    errors.Add(RefusedRecord.Of(property, "can be set but has no [Key], so its value would be lost"));
                 continue;
             }
             var member = new RecordMember(property, key.Value as int? ?? -1);
             if (member.Problem(members) is { } reason)
-                refusals.Add(RefusedRecord.Of(property, reason));
+                errors.Add(RefusedRecord.Of(property, reason));
             else
                 members.Add(member.Slot, member);
         }

@@ -9,8 +9,8 @@ internal static class RefusedRecord
     {
         var name = symbol is INamedTypeSymbol ? symbol.Name : $"{symbol.ContainingType.Name}.{symbol.Name}";
         var error = $"#error {name} {reason}\n";
-        return symbol.Locations.FirstOrDefault(location => location.IsInSource)?.GetLineSpan() is { } at
-            ? $"#line {at.StartLinePosition.Line + 1} \"{at.Path}\"\n{error}#line default\n"
+        return symbol.Locations.FirstOrDefault(location => location.IsInSource)?.GetLineSpan() is { } span
+            ? $"#line {span.StartLinePosition.Line + 1} \"{span.Path}\"\n{error}#line default\n"
             : error;
     }
 }

@@ -81,14 +81,14 @@ public sealed partial class Agent : IDisposable
         _logSinks = LogSink.Loops(context, runners.Records);
         _usage = new UsageSampler(context, () => runners.Records())
         {
-            Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.TakeMemoryPressure,
+            Sampled = () => _sessions!.Wake(), PressureChanged = _monitor.SetMemoryPressure,
         };
         _images = new ImageAgent(context, storage, runners, _monitor.Suspect);
         _imageGuard = new ImageGuard(
             context, storage, new EngineUseClient(this, context.Identity, context.Clock).ReadAsync);
         storage.Images?.Changed = () =>
         {
-            _monitor.TakeImages();
+            _monitor.OnPushedImagesChanged();
             _imageGuard.ImagesChanged();
         };
         _streams = new StreamServer(context, new StreamHandlers(context, runners, _images).For);
@@ -129,7 +129,7 @@ public sealed partial class Agent : IDisposable
     /// <inheritdoc cref="TaskMeter.ReadAsync"/>
     public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => _meter.ReadAsync(ct);
 
-    /// <summary><c>ip:port</c> of the managers that are known here, the best one first.</summary>
+    /// <summary><c>ip:port</c> of the known managers, the preferred one first.</summary>
     public ImmutableArray<string> Managers => _roster.Known;
 
     /// <summary>The desired role that the managers last sent; null if they never sent one.</summary>
@@ -155,7 +155,7 @@ public sealed partial class Agent : IDisposable
         var tasks = new ExclusiveTaskFiles(_context.Options.DataDirectory, _log).MarkFenced(state.Tasks);
         await Task.WhenAll(_worker.RestoreAsync(tasks, ct), _monitor.AskAsync(FirstDescribeTimeout, ct));
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task[] parts =
+        Task[] loops =
         [
             _worker.RunAsync(stop.Token), _monitor.RunAsync(stop.Token), _file.RunAsync(stop.Token),
             _renewal.RunAsync(stop.Token), _sessions.RunAsync(stop.Token), _engineNetworks.RunAsync(stop.Token),
@@ -165,13 +165,13 @@ public sealed partial class Agent : IDisposable
             _usage.RunAsync(stop.Token), _logSinks.RunAsync(stop.Token), _volumes.StoreIdentitiesAsync(stop.Token),
             _imageGuard.RunAsync(stop.Token),
         ];
-        await EndTogetherAsync(parts, stop);
+        await AwaitAllAsync(loops, stop);
         ct.ThrowIfCancellationRequested();
     }
 
     /// <summary>
     /// Stops and removes every task of this cluster, as when the node leaves. <see cref="RunAsync"/> must be running.
-    /// Other nodes get a moment to stop routing new connections to the tasks. Then the session closes, and stays closed
+    /// Other nodes get time to stop routing new connections to the tasks. Then the session closes, and stays closed
     /// until <see cref="ResumeSessions"/>, because a session would bring the tasks back.
     /// </summary>
     /// <exception cref="RuntimeException">the runtime does not respond</exception>
@@ -193,8 +193,8 @@ public sealed partial class Agent : IDisposable
     }
 
     /// <summary>
-    /// If the host is shutting down, takes it and its tasks out of load balancing, and stops the tasks, which the
-    /// managers replace. Without a session nothing could replace them, so they are left to the engine.
+    /// If the host is shutting down, removes it and its tasks from load balancing, and stops the tasks, which the
+    /// managers replace. Without a session they could not be replaced, so the engine is left to stop them.
     /// </summary>
     public async Task PrepareForExitAsync(CancellationToken ct)
     {
@@ -230,12 +230,10 @@ public sealed partial class Agent : IDisposable
         _sessions.Dispose();
     }
 
-    /// <summary>
-    /// The session may end by itself, when the node was removed; any other part that ends has failed.
-    /// </summary>
-    private static async Task EndTogetherAsync(Task[] parts, CancellationTokenSource stop)
+    /// <summary>Stops all loops when one fails. Only the session loop ends normally, on node removal.</summary>
+    private static async Task AwaitAllAsync(Task[] loops, CancellationTokenSource stop)
     {
-        var open = parts.ToList();
+        var open = loops.ToList();
         while (open.Count > 0)
         {
             var ended = await Task.WhenAny(open);
@@ -243,7 +241,7 @@ public sealed partial class Agent : IDisposable
             if (!ended.IsCompletedSuccessfully)
                 await stop.CancelAsync();
         }
-        foreach (var failed in parts.Where(part => part.IsFaulted))
+        foreach (var failed in loops.Where(part => part.IsFaulted))
             await failed;
     }
 
@@ -276,7 +274,7 @@ public sealed partial class Agent : IDisposable
 
     private void OnNetworkChanged()
     {
-        _monitor.TakeNetworking();
+        _monitor.OnNetworkingChanged();
         _sessions.Wake();
     }
 

@@ -17,7 +17,7 @@ public sealed record AgentContext(
 {
     public required ILoggerFactory Loggers { get; init; }
 
-    /// <summary>Notifies the agent of its changes.</summary>
+    /// <summary>The node's overlay networking, which notifies the agent of changes.</summary>
     public required INodeNetwork Network { get; init; }
 
     /// <summary>Null where tasks do not run on Docker.</summary>

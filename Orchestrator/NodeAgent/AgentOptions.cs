@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent;
 /// <summary>The agent's configuration, set by the daemon.</summary>
 public sealed record AgentOptions
 {
-    /// <summary>The agent's own directory; exists already, readable by its owner only.</summary>
+    /// <summary>The agent's own directory. It must exist, and be readable by its owner only.</summary>
     public required string DataDirectory { get; init; }
 
     /// <summary>
@@ -44,13 +44,13 @@ public sealed record AgentOptions
 
     public string DaemonVersion { get; init; } = "";
 
-    /// <summary><c>ip:port</c> of managers to try besides those that earlier sessions named.</summary>
+    /// <summary><c>ip:port</c> of managers to try in addition to those received in earlier sessions.</summary>
     public ImmutableArray<string> Managers { get; init; } = [];
 
     /// <summary><c>ip:port</c> of the manager in this process, if there is one.</summary>
     public string? LocalManager { get; init; }
 
-    /// <summary><c>ip:port</c> of managers to try as long as no session has named any.</summary>
+    /// <summary><c>ip:port</c> of bootstrap managers, tried until a session has provided a list.</summary>
     public ImmutableArray<string> HeardManagers { get; init; } = [];
 
     /// <summary>
@@ -80,7 +80,7 @@ public sealed record AgentOptions
 
     /// <summary>
     /// Whether the node may follow a CA rotation to these roots yet. A manager waits until its snapshot has them:
-    /// otherwise it could not explain its own certificates to another manager after a restart without a quorum.
+    /// otherwise another manager could not verify its certificates after a restart without a quorum.
     /// </summary>
     public Func<ImmutableArray<string>, bool> MayTrust { get; init; } = static _ => true;
 

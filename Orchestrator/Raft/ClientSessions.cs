@@ -15,7 +15,7 @@ internal sealed class ClientSessions(
 {
     public const int MaxClients = 1024;
 
-    /// <summary>Per client.</summary>
+    /// <summary>The maximum number of cached results per client.</summary>
     public const int MaxResults = 8192;
 
     private readonly Dictionary<UInt128, LinkedListNode<ClientSession>> _byClient = [];
@@ -38,7 +38,7 @@ internal sealed class ClientSessions(
             return SessionVerdict.New;
         }
         var session = known.Value;
-        Use(known, index);
+        Touch(known, index);
         session.Forget(envelope.LowestOutstanding);
         if (session.TryGet(envelope.Sequence, out var result))
             return new SessionVerdict(SessionAnswer.Repeated, result);
@@ -55,7 +55,7 @@ internal sealed class ClientSessions(
         Clients = [.. _byUse.Select(ClientImage.Of)],
     };
 
-    /// <summary>Replaces everything.</summary>
+    /// <summary>Replaces all sessions with those of a snapshot.</summary>
     public void Restore(SessionsImage image)
     {
         _byClient.Clear();
@@ -82,7 +82,7 @@ internal sealed class ClientSessions(
         _byClient.Remove(oldest.Client);
     }
 
-    private void Use(LinkedListNode<ClientSession> node, ulong index)
+    private void Touch(LinkedListNode<ClientSession> node, ulong index)
     {
         node.Value.LastUsed = index;
         _byUse.Remove(node);

@@ -4,7 +4,7 @@ namespace Orchestrator.Raft;
 
 /// <summary>A command in the log, with the client ID and sequence number that deduplicate it.</summary>
 /// <remarks>
-/// Little-endian: mark, version, flags, client (16), born, sequence, lowest outstanding and fence (8 each), command.
+/// Little-endian: mark, version, flags, client (16); start index, sequence, lowest outstanding, term (8 each); command.
 /// No MessagePack value begins with the mark, which distinguishes envelopes from the bare commands of older logs.
 /// </remarks>
 internal readonly record struct CommandEnvelope
@@ -23,7 +23,7 @@ internal readonly record struct CommandEnvelope
     /// <summary>Random for each start of a proposer.</summary>
     public required UInt128 Client { get; init; }
 
-    /// <summary>The client's first command comes after this log index.</summary>
+    /// <summary>The client's start index: its first command comes after this log index.</summary>
     public ulong Born { get; init; }
 
     /// <summary>1 for the client's first command; the same for all copies of one.</summary>

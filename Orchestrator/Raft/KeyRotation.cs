@@ -12,7 +12,7 @@ internal sealed partial class KeyRotation(RaftNode node, ILogger logger)
 
     private readonly ILogger _logger = logger;
 
-    /// <summary>Until cancelled.</summary>
+    /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)

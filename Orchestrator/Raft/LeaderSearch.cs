@@ -9,6 +9,7 @@ internal sealed class LeaderSearch(NodeLoopContext context)
     private readonly RaftNodeOptions _options = context.Options;
     private long _since;
 
+    /// <summary>Resets the time without a leader while one is known.</summary>
     /// <param name="now">in ticks</param>
     public void Look(long now)
     {

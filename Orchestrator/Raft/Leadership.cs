@@ -14,13 +14,13 @@ internal sealed class Leadership : IDisposable
         Lost = _lost.Token;
     }
 
-    /// <summary>Commands fenced with this term have no effect in any other.</summary>
+    /// <summary>Commands proposed for this term have no effect in any other (fencing).</summary>
     public ulong Term { get; }
 
     /// <summary>Cancelled as soon as the leadership is lost.</summary>
     public CancellationToken Lost { get; }
 
-    /// <summary>For the log; final once <see cref="Lost"/> is cancelled.</summary>
+    /// <summary>For logging; final once <see cref="Lost"/> is cancelled.</summary>
     public string EndReason { get; internal set; } = "it is stopping";
 
     /// <summary>Cancels the token immediately. The task completes when all its callbacks have run.</summary>

@@ -8,7 +8,7 @@ namespace Orchestrator.Raft;
 /// For the node's loop only.
 /// </summary>
 internal sealed class LogApplier(
-    NodeLoopContext context, LeadershipKeeper leadership, OutstandingProposals proposals, OutstandingChanges changes)
+    NodeLoopContext context, LeadershipTracker leadership, OutstandingProposals proposals, OutstandingChanges changes)
 {
     private readonly SnapshotTaker _snapshots = new(context.Options, context.Disk);
     private AppliedState _applied = context.Start;
@@ -16,7 +16,7 @@ internal sealed class LogApplier(
     /// <summary>The last applied index.</summary>
     public ulong Index => _applied.Position.Index;
 
-    /// <returns>bytes of what was applied</returns>
+    /// <returns>the payload bytes of the applied entries</returns>
     /// <exception cref="LogException">an entry cannot be applied: end the process</exception>
     public long Apply(Ready ready)
     {

@@ -41,7 +41,7 @@ internal sealed record MemberStatus
     /// <summary>Sorted by ID.</summary>
     public ImmutableArray<PeerStatus> Peers { get; init; } = [];
 
-    /// <summary>This member lost data that it had acknowledged: remove it and let it join again. Else empty.</summary>
+    /// <summary>Empty unless this member lost acknowledged data. It must then be removed and join again.</summary>
     public string LostData { get; init; } = "";
 
     /// <summary>Null if there is no leader, or the leader is not in the known membership.</summary>

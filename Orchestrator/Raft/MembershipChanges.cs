@@ -23,7 +23,7 @@ internal sealed class MembershipChanges(RaftNode node)
     public Task PromoteAsync(MemberId id, CancellationToken ct) => node.ChangeAsync(core =>
     {
         var learner = RequireMember(core, id);
-        var match = core.Progress.FirstOrDefault(each => each.Id == id).Match;
+        var match = core.Progress.FirstOrDefault(peer => peer.Id == id).Match;
         var behind = core.LastPosition.Index - Math.Min(match, core.LastPosition.Index);
         return Submit(core, core.Membership.Promote(id), why => why == ProposeResult.NotAllowed && !learner.Votes
             ? new MembershipException(MembershipFailure.NotCaughtUp, $"manager {learner.Node} is {behind} entries "
@@ -88,12 +88,12 @@ internal sealed class MembershipChanges(RaftNode node)
         ?? throw new MembershipException(MembershipFailure.NotAllowed, $"there is no manager with the member id {id}");
 
     private static LogPosition Submit(
-        RaftCore core, Membership next, Func<ProposeResult, MembershipException?>? special = null)
+        RaftCore core, Membership next, Func<ProposeResult, MembershipException?>? specificError = null)
     {
         var answer = core.ChangeMembership(next);
         return answer == ProposeResult.Accepted
             ? core.LastPosition
-            : throw special?.Invoke(answer) ?? Refused(core, answer);
+            : throw specificError?.Invoke(answer) ?? Refused(core, answer);
     }
 
     private static MembershipException Refused(RaftCore core, ProposeResult why) => why switch

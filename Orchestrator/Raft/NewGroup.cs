@@ -22,13 +22,13 @@ internal static class NewGroup
     public static void OfMember(
         RaftNodeOptions options, RaftContext context, Func<ReadOnlyMemory<byte>> command)
     {
-        var storageOptions = NodeOpening.StorageOptions(options, context);
+        var storageOptions = NodeOpener.StorageOptions(options, context);
         var opened = RaftStorage.Open(storageOptions, context.Disk, context.Ids.Fill, context.Logger);
         using var storage = opened.Storage;
         var state = StoredState.Replay(opened, context);
         var applied = context.Machine.Apply(storage.LastIndex + 1, command());
         Invariant.Require(applied.Accepted, "the last command was made for this very state");
-        storage.Reform(NodeOpening.Founder(options, context), state.CaptureSnapshot());
+        storage.ForceNewGroup(NodeOpener.Founder(options, context), state.CaptureSnapshot());
     }
 
     /// <summary>Uses a serialized state machine snapshot.</summary>
@@ -38,7 +38,7 @@ internal static class NewGroup
     public static void OfState(
         RaftNodeOptions options, RaftContext context, ulong index, ReadOnlyMemory<byte> state)
     {
-        var storageOptions = NodeOpening.StorageOptions(options, context);
+        var storageOptions = NodeOpener.StorageOptions(options, context);
         var snapshot = new StoredSnapshot(new LogPosition(index, 1), storageOptions.IfNew.First, state);
         RaftStorage.Create(storageOptions, snapshot, context.Disk, context.Ids.Fill);
     }

@@ -9,7 +9,7 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>
-/// Runs storage calls in the background and reports their completion on a later turn of the node's loop. Flushes,
+/// Runs storage calls in the background, and reports their completion in a later iteration of the node's loop. Flushes,
 /// snapshot writes and snapshot reads have separate queues. Used by the node's loop only.
 /// </summary>
 /// <param name="read">parses a snapshot from the leader; see <see cref="ReplicatedState.ReadSnapshot"/></param>
@@ -41,8 +41,8 @@ internal sealed partial class NodeDisk(
     /// <summary>Completes when no operation is in flight; never throws.</summary>
     public Task Idle => Task.WhenAll(_inFlight);
 
-    /// <param name="then">called on the loop once the flush is durable, with the installed snapshot, if any</param>
-    public void Save(Flush flush, Action<InstalledSnapshot?> then)
+    /// <param name="onDone">called on the loop once the flush is durable, with the installed snapshot, if any</param>
+    public void Save(Flush flush, Action<InstalledSnapshot?> onDone)
     {
         InstalledSnapshot? installed = null;
         IsWriting = true;
@@ -54,13 +54,13 @@ internal sealed partial class NodeDisk(
         }, () =>
         {
             IsWriting = false;
-            then(installed);
+            onDone(installed);
         });
     }
 
     /// <param name="write">serializes the state as of <paramref name="applied"/>; may be slow</param>
-    /// <param name="then">called on the loop with the snapshot's size in bytes</param>
-    public void WriteSnapshot(AppliedState applied, Action<IBufferWriter<byte>> write, Action<long> then)
+    /// <param name="onDone">called on the loop with the snapshot's size in bytes</param>
+    public void WriteSnapshot(AppliedState applied, Action<IBufferWriter<byte>> write, Action<long> onDone)
     {
         var bytes = 0L;
         Run(_snapshots, () =>
@@ -70,7 +70,7 @@ internal sealed partial class NodeDisk(
             bytes = content.Length;
             storage.WriteSnapshot(applied.Position, content);
             RaftInstruments.Snapshots.Record(Stopwatch.GetElapsedTime(begin).TotalSeconds);
-        }, () => then(bytes));
+        }, () => onDone(bytes));
     }
 
     /// <summary>
@@ -85,10 +85,10 @@ internal sealed partial class NodeDisk(
     });
 
     /// <summary>Compacts the log up to the index.</summary>
-    public void RemoveThrough(ulong index, Action then) => Run(_log, () => storage.RemoveThrough(index), then);
+    public void RemoveThrough(ulong index, Action onDone) => Run(_log, () => storage.RemoveThrough(index), onDone);
 
-    /// <param name="then">called with the chunk; null if the snapshot cannot be read</param>
-    public void ReadChunk(SnapshotRead read, Action<SnapshotPiece?> then)
+    /// <param name="onDone">called with the chunk; null if the snapshot cannot be read</param>
+    public void ReadChunk(SnapshotRead read, Action<SnapshotPiece?> onDone)
     {
         _waitingChunks.Enqueue(() =>
         {
@@ -96,7 +96,7 @@ internal sealed partial class NodeDisk(
             Run(_chunks, () => chunk = TryRead(read), () =>
             {
                 _readsChunk = false;
-                then(chunk);
+                onDone(chunk);
                 ReadNextChunk();
             });
         });
@@ -150,13 +150,13 @@ internal sealed partial class NodeDisk(
     }
 
     /// <summary>The worker thread reports completion itself, which saves a thread switch per commit.</summary>
-    private void Run(DiskQueue queue, Action action, Action then)
+    private void Run(DiskQueue queue, Action action, Action onDone)
     {
         var work = new Task(action);
         _inFlight.Add(queue.RunAsync(() =>
         {
             work.RunSynchronously(TaskScheduler.Default);
-            _ended.Enqueue(new Ended(work, then));
+            _ended.Enqueue(new Ended(work, onDone));
             wake();
         }));
     }

@@ -92,7 +92,7 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
     public bool TryTake([MaybeNullWhen(false)] out NodeRequest request) =>
         _requests.Reader.TryRead(out request);
 
-    /// <exception cref="ProposalException">the node stops</exception>
+    /// <exception cref="ProposalException">the node is stopping</exception>
     public void ThrowIfClosed()
     {
         if (_closed is { } reason)
@@ -154,6 +154,6 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
     private static Channel<T> Bounded<T>(int capacity) =>
         Channel.CreateBounded<T>(new BoundedChannelOptions(capacity) { SingleReader = true });
 
-    /// <param name="Taken">completed when the loop has it</param>
+    /// <param name="Taken">completed when the loop has dequeued the message</param>
     private readonly record struct Inbound(Message Message, TaskCompletionSource? Taken);
 }

@@ -12,14 +12,14 @@ namespace Orchestrator.Raft;
 internal sealed class NodeLoop
 {
     // These limits keep a flood from starving ticks and messages, which would make all peers appear to be down.
-    private const int MessagesPerTurn = 512;
-    private const int AppliedBytesPerTurn = 1024 * 1024;
+    private const int MessagesPerIteration = 512;
+    private const int AppliedBytesPerIteration = 1024 * 1024;
 
     private readonly NodeLoopContext _context;
     private readonly RaftNodeOptions _options;
     private readonly RaftCore _core;
     private readonly NodeDisk _disk;
-    private readonly LeadershipKeeper _leadership = new();
+    private readonly LeadershipTracker _leadership = new();
     private readonly OutstandingProposals _proposals;
     private readonly OutstandingReads _reads;
     private readonly OutstandingChanges _changes;
@@ -27,7 +27,7 @@ internal sealed class NodeLoop
     private readonly LeaderSearch _search;
     private readonly StatusView _view;
     private readonly Predicate<MemberId> _isHostUp;
-    private (Membership? Now, Membership? Before) _followed;
+    private (Membership? Now, Membership? Before) _peersFrom;
     private LeaderInTerm _leader;
     private long _now;
     private bool _isFlushing;
@@ -52,11 +52,11 @@ internal sealed class NodeLoop
         using var clock = new TickClock(_context.Time, _options.Tick, _context.Wake.Set);
         try
         {
-            Turn(clock);
+            RunIteration(clock);
             while (true)
             {
                 await _context.Wake.WaitAsync(ct);
-                Turn(clock);
+                RunIteration(clock);
             }
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
@@ -75,7 +75,7 @@ internal sealed class NodeLoop
         await _leadership.EndedAsync();
     }
 
-    private void Turn(TickClock clock)
+    private void RunIteration(TickClock clock)
     {
         Tick(clock.Take(_options.ElectionTicks));
         _disk.Finish();
@@ -87,8 +87,8 @@ internal sealed class NodeLoop
             _context.Wake.Set();
         _applier.TakeSnapshotIfDue();
         // A single manager sends no heartbeats, and wakeups are most of its CPU time when idle.
-        var leadsAlone = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
-        clock.WakeEvery(leadsAlone ? _options.Election / 2 : _options.Tick);
+        var isOnlyMember = _core.Role == RaftRole.Leader && _core.Membership.Members is [_];
+        clock.WakeEvery(isOnlyMember ? _options.Election / 2 : _options.Tick);
         _view.Show(_applier.Index, _leadership.Current);
         _reads.Complete(_applier.Index); // last, so that readers also see the membership at that index
     }
@@ -107,7 +107,7 @@ internal sealed class NodeLoop
                 + "for the write.", e);
         }
         _disk.Finish();
-        while (ProcessReady()) { } // no further messages need a turn
+        while (ProcessReady()) { } // the apply limit is unnecessary during shutdown
         _reads.Complete(_applier.Index);
     }
 
@@ -145,7 +145,7 @@ internal sealed class NodeLoop
     {
         while (_context.Inbox.TryTake(out MemberId lost))
             _core.PeerLost(lost);
-        for (var i = 0; i < MessagesPerTurn; i++)
+        for (var i = 0; i < MessagesPerIteration; i++)
         {
             if (!_context.Inbox.TryTake(out Message message))
                 return;
@@ -172,8 +172,8 @@ internal sealed class NodeLoop
 
     private void TakeProposals()
     {
-        // They cannot be applied before the next flush anyway, and waiting for it lets them share one append. During
-        // a stall they are replicated, which shows whether the followers' disks are faster.
+        // Proposals cannot be applied before the next flush anyway, and waiting lets them share one append. During a
+        // disk stall they are replicated, which shows whether the followers' disks are faster.
         if (_isFlushing && !_core.DiskIsStalled && _core.Role == RaftRole.Leader && _core.Membership.Voters() > 1)
             return;
         while (_proposals.HasRoom && _context.Inbox.TryTake(out Proposal? proposal))
@@ -187,10 +187,10 @@ internal sealed class NodeLoop
         }
     }
 
-    /// <returns>whether work remains because this turn's apply limit was reached</returns>
+    /// <returns>whether work remains because this iteration's apply limit was reached</returns>
     private bool ProcessReady()
     {
-        for (var applied = 0L; applied < AppliedBytesPerTurn;)
+        for (var applied = 0L; applied < AppliedBytesPerIteration;)
         {
             var ready = _core.TakeReady();
             NoteLeader();
@@ -232,9 +232,9 @@ internal sealed class NodeLoop
     private void UpdatePeers()
     {
         var (now, before) = (_core.Membership, _core.PreviousMembership);
-        if (!ReferenceEquals(_followed.Now, now) || !ReferenceEquals(_followed.Before, before))
+        if (!ReferenceEquals(_peersFrom.Now, now) || !ReferenceEquals(_peersFrom.Before, before))
             _context.Transport.Follow(now.With(before));
-        _followed = (now, before);
+        _peersFrom = (now, before);
     }
 
     private void Flushed(Flush flush, InstalledSnapshot? installed)

@@ -11,7 +11,7 @@ internal abstract class NodeRequest(CancellationToken ct)
 
     public Task Outcome => _done.Task;
 
-    /// <summary>When it was taken, in ticks.</summary>
+    /// <summary>When the loop dequeued the request, in ticks.</summary>
     public long TakenAt { get; set; }
 
     public void Complete() => _done.TrySetResult();
@@ -22,11 +22,11 @@ internal abstract class NodeRequest(CancellationToken ct)
     internal sealed class Read(CancellationToken ct) : NodeRequest(ct);
 
     /// <summary>A leader-only change. It completes when its log entry is applied locally.</summary>
-    /// <param name="ask">proposes the change, on the loop; may throw <see cref="MembershipException"/></param>
-    internal sealed class Change(Func<RaftCore, LogPosition> ask, CancellationToken ct) : NodeRequest(ct)
+    /// <param name="propose">proposes the change, on the loop; may throw <see cref="MembershipException"/></param>
+    internal sealed class Change(Func<RaftCore, LogPosition> propose, CancellationToken ct) : NodeRequest(ct)
     {
         /// <returns>the entry's log position</returns>
-        public LogPosition Ask(RaftCore core) => ask(core);
+        public LogPosition Ask(RaftCore core) => propose(core);
     }
 
     /// <summary>An action that runs directly on the loop.</summary>

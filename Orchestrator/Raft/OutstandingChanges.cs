@@ -39,9 +39,9 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
     /// <summary>Fails the changes that have timed out.</summary>
     public void Tick(long now)
     {
-        foreach (var (_, change) in _all.Where(each => IsTooOld(each, now)))
+        foreach (var (_, change) in _all.Where(entry => HasTimedOut(entry, now)))
             change.Fail(Lost());
-        _all.RemoveAll(each => each.Change.IsWithdrawn || IsTooOld(each, now));
+        _all.RemoveAll(entry => entry.Change.IsWithdrawn || HasTimedOut(entry, now));
     }
 
     public void FailAll(Exception reason)
@@ -51,7 +51,7 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
         _all.Clear();
     }
 
-    private bool IsTooOld(WaitingChange waiting, long now) =>
+    private bool HasTimedOut(WaitingChange waiting, long now) =>
         now - waiting.Change.TakenAt > options.TicksOf(options.ProposalTimeout);
 
     private static MembershipException Lost() => new(MembershipFailure.LeadershipLost,

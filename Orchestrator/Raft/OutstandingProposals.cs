@@ -5,11 +5,11 @@ namespace Orchestrator.Raft;
 
 /// <summary>
 /// This member's pending proposals. Each is resent to the current leader until it is applied; client sessions
-/// deduplicate the copies. Used by the node's loop only.
+/// deduplicate the copies. A parked proposal waits to be resent. Used by the node's loop only.
 /// </summary>
 /// <param name="client">the client ID, which is new at each start of the node</param>
-/// <param name="born">the applied index at that start</param>
-internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 client, ulong born)
+/// <param name="startIndex">the applied index at that start</param>
+internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 client, ulong startIndex)
 {
     private readonly SortedDictionary<ulong, Proposal> _all = [];
     private readonly List<Proposal> _parked = [];
@@ -38,9 +38,9 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     {
         if (_parked.Count == 0 || core.Leader.IsNone)
             return;
-        var again = _parked.ToArray();
+        var toResend = _parked.ToArray();
         _parked.Clear();
-        foreach (var proposal in again.Where(proposal => _all.ContainsKey(proposal.Sequence)))
+        foreach (var proposal in toResend.Where(proposal => _all.ContainsKey(proposal.Sequence)))
             Send(proposal, core, now);
     }
 
@@ -52,8 +52,8 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
     }
 
     /// <summary>Fails timed-out proposals, and parks unconfirmed forwarded ones for resending.</summary>
-    /// <param name="leads">this member is the leader, so its proposals are already in its own log</param>
-    public void Tick(long now, bool leads)
+    /// <param name="isLeader">this member is the leader, so its proposals are already in its own log</param>
+    public void Tick(long now, bool isLeader)
     {
         if (IsEmpty)
             return;
@@ -64,7 +64,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
             else if (now - proposal.TakenAt > options.TicksOf(options.ProposalTimeout))
                 Fail(proposal.Sequence, ProposalFailure.Overloaded, "the managers did not confirm it within "
                     + $"{options.ProposalTimeout.TotalSeconds:0.#} s");
-            else if (!leads && now - proposal.SentAt > options.LongestElectionTicks)
+            else if (!isLeader && now - proposal.SentAt > options.LongestElectionTicks)
                 Park(proposal);
         }
     }
@@ -101,7 +101,7 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         var envelope = new CommandEnvelope
         {
             Client = client,
-            Born = born,
+            Born = startIndex,
             Sequence = proposal.Sequence,
             LowestOutstanding = Lowest,
             IsRetry = proposal.Copies > 0,

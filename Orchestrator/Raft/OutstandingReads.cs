@@ -6,7 +6,7 @@ namespace Orchestrator.Raft;
 /// <summary>
 /// Pending read barriers. Reads that arrive together share one ReadIndex request. Used by the node's loop only.
 /// </summary>
-/// <param name="firstTicket">random, so that tickets are not reused after a restart</param>
+/// <param name="firstTicket">the first request ID; random, so that IDs are not reused after a restart</param>
 internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicket)
 {
     private const int MaxWaiting = 16 * 1024;
@@ -51,7 +51,7 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
             _confirmed.Add(batch with { Index = answer.Index });
     }
 
-    /// <summary>Completes those whose index is applied.</summary>
+    /// <summary>Completes the reads whose index is applied.</summary>
     public void Complete(ulong applied)
     {
         if (_confirmed.Count == 0)
@@ -77,12 +77,12 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
             _new.AddRange(batch.Reads);
         }
         var why = $"the managers did not respond within {options.ProposalTimeout.TotalSeconds:0.#} s";
-        FailWhere(IsTooOld, ProposalFailure.Overloaded, why);
+        FailWhere(HasTimedOut, ProposalFailure.Overloaded, why);
         // These batches stay until their index is applied, but their callers still time out.
-        foreach (var read in _confirmed.SelectMany(batch => batch.Reads).Where(IsTooOld))
+        foreach (var read in _confirmed.SelectMany(batch => batch.Reads).Where(HasTimedOut))
             read.Fail(Failed(ProposalFailure.Overloaded, why));
 
-        bool IsTooOld(NodeRequest.Read read) => now - read.TakenAt > options.TicksOf(options.ProposalTimeout);
+        bool HasTimedOut(NodeRequest.Read read) => now - read.TakenAt > options.TicksOf(options.ProposalTimeout);
     }
 
     public void FailAll(ProposalFailure failure, string why)
@@ -96,14 +96,14 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
 
     private void FailWhere(Func<NodeRequest.Read, bool> chosen, ProposalFailure failure, string why)
     {
-        var gone = _new.RemoveAll(read =>
+        var removed = _new.RemoveAll(read =>
         {
             if (!read.IsWithdrawn && !chosen(read))
                 return false;
             read.Fail(Failed(failure, why));
             return true;
         });
-        _waiting -= gone;
+        _waiting -= removed;
     }
 
     private static ProposalException Failed(ProposalFailure failure, string why) =>

@@ -20,16 +20,16 @@ internal sealed class Proposal(ReadOnlyMemory<byte> command, ulong fenceTerm, Ca
     /// <summary>0 until assigned.</summary>
     public ulong Sequence { get; set; }
 
-    /// <summary>Copies that were handed to a leader and not refused.</summary>
+    /// <summary>The number of copies that were sent to a leader and not rejected.</summary>
     public int Copies { get; set; }
 
-    /// <summary>It waits for a leader.</summary>
+    /// <summary>The proposal waits to be resent to a leader.</summary>
     public bool IsParked { get; set; }
 
-    /// <summary>When it was taken, in ticks.</summary>
+    /// <summary>When the loop dequeued the proposal, in ticks.</summary>
     public long TakenAt { get; set; }
 
-    /// <summary>When it was last handed to a leader, in ticks.</summary>
+    /// <summary>When the proposal was last sent to a leader, in ticks.</summary>
     public long SentAt { get; set; }
 
     public void Complete(Applied applied) => _done.TrySetResult(applied);

@@ -57,7 +57,7 @@ internal sealed class NodeLoopContext
 
     public IdSource Ids => Outside.Ids;
 
-    /// <summary>Index of the last entry that is applied, for any thread.</summary>
+    /// <summary>The last applied index. Thread-safe.</summary>
     public ulong AppliedIndex => Volatile.Read(ref _appliedIndex);
 
     public void Applied(ulong index) => Volatile.Write(ref _appliedIndex, index);

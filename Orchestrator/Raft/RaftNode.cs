@@ -34,7 +34,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         _loop = new NodeLoop(context);
     }
 
-    /// <summary>How this member sees the group now.</summary>
+    /// <summary>This member's current view of the group.</summary>
     public MemberStatus Status => _context.Board.Current;
 
     /// <summary>Index of the last entry the state machine has seen.</summary>
@@ -42,7 +42,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     public TimeProvider Time => _context.Time;
 
-    /// <summary>After this a transfer of the leadership has failed.</summary>
+    /// <summary>The timeout of a leadership transfer.</summary>
     public TimeSpan TransferLimit => 3 * _context.Options.Election;
 
     /// <summary>
@@ -50,12 +50,12 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     /// Blocks; call it before serving.
     /// </summary>
     /// <exception cref="LogException">in use, newer version, corrupt, another node's, or the disk fails</exception>
-    /// <exception cref="ArgumentException">the options do not fit together</exception>
+    /// <exception cref="ArgumentException">the options are invalid</exception>
     public static RaftNode Open(RaftNodeOptions options, RaftContext context)
     {
         options.Validate();
         var directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.Directory));
-        var opened = NodeOpening.Open(options with { Directory = directory }, context);
+        var opened = NodeOpener.Open(options with { Directory = directory }, context);
         var node = new RaftNode(opened);
         node.LogOpened(directory, opened.Self, opened.Start.Position.Index, opened.Core.LastPosition.Index);
         return node;
@@ -145,7 +145,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
     /// <summary>The status now, and after each change of leader or members. A slow reader skips some.</summary>
     public IAsyncEnumerable<MemberStatus> WatchAsync(CancellationToken ct) => _context.Board.WatchAsync(ct);
 
-    /// <summary>Only within <see cref="ChangeAsync"/> and <see cref="CallAsync"/>.</summary>
+    /// <summary>Call only within <see cref="ChangeAsync"/> and <see cref="CallAsync"/>.</summary>
     internal bool IsReachable(MemberId member) => _context.IsReachable(member);
 
     /// <summary>Delivers a peer's message, waiting while the inbox is full.</summary>
@@ -154,9 +154,9 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         _context.Inbox.ReceiveAsync(message, bytes, ct);
 
     /// <summary>Proposes a membership change, and completes when it is applied locally.</summary>
-    /// <param name="ask">runs on the loop; may throw <see cref="MembershipException"/></param>
-    internal Task ChangeAsync(Func<RaftCore, LogPosition> ask, CancellationToken ct) =>
-        _context.Inbox.AskAsync(new NodeRequest.Change(ask, ct), ct);
+    /// <param name="propose">runs on the loop; may throw <see cref="MembershipException"/></param>
+    internal Task ChangeAsync(Func<RaftCore, LogPosition> propose, CancellationToken ct) =>
+        _context.Inbox.AskAsync(new NodeRequest.Change(propose, ct), ct);
 
     /// <param name="action">runs on the loop; may throw <see cref="MembershipException"/></param>
     internal Task CallAsync(Action<RaftCore> action, CancellationToken ct) =>
@@ -196,7 +196,7 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
             _ended.SetResult();
         await _ended.Task;
         await CloseAsync("the manager is shutting down");
-        // A thread that hangs in the disk keeps files and lock until the process ends.
+        // A thread that hangs in a disk call keeps the files and the lock until the process ends.
         await _context.Disk.DisposeAsync().AsTask().WaitAsync(_context.Options.StopGrace, Time, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _disposing.Dispose();

@@ -32,7 +32,7 @@ public sealed record RaftNodeOptions
     /// <summary>The minimum election timeout, at least 5 heartbeats. The actual one is up to twice as long.</summary>
     public TimeSpan Election { get; init; } = DefaultElection;
 
-    /// <summary>Bytes of one command; larger ones are refused.</summary>
+    /// <summary>The maximum size of one command.</summary>
     public int MaxProposalBytes { get; init; } = DefaultMaxProposalBytes;
 
     /// <summary>The capacity of the proposal queue and of the request queue. Further callers wait.</summary>
@@ -80,7 +80,7 @@ public sealed record RaftNodeOptions
 
     internal int TicksOf(TimeSpan time) => (int)Math.Min(time.Ticks / Tick.Ticks, int.MaxValue);
 
-    /// <exception cref="ArgumentException">a value is out of its range, or two do not go together</exception>
+    /// <exception cref="ArgumentException">a value is out of range, or two values conflict</exception>
     internal void Validate()
     {
         ArgumentException.ThrowIfNullOrEmpty(Directory);

@@ -55,7 +55,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
     /// <exception cref="LogException">the snapshot cannot be read</exception>
     public Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot)
     {
-        Action? put = null;
+        Action? restore = null;
         Guarded(() => $"the snapshot at index {index}", () =>
         {
             var length = SessionsIn(snapshot.Span);
@@ -63,13 +63,13 @@ internal sealed class ReplicatedState(IStateMachine machine)
                 ? RecordSerializer.Deserialize<SessionsImage>(snapshot.Slice(HeaderSize, bytes))
                 : new SessionsImage();
             var state = machine.ReadSnapshot(index, length is { } skip ? snapshot[(HeaderSize + skip)..] : snapshot);
-            put = () =>
+            restore = () =>
             {
                 _sessions.Restore(sessions);
                 state();
             };
         });
-        return put!;
+        return restore!;
     }
 
     private static void WriteSessions(IBufferWriter<byte> output, byte[] sessions)
@@ -116,7 +116,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
         return length;
     }
 
-    private static void Guarded(Func<string> what, Action action)
+    private static void Guarded(Func<string> describe, Action action)
     {
         try
         {
@@ -124,7 +124,7 @@ internal sealed class ReplicatedState(IStateMachine machine)
         }
         catch (InvalidDataException e)
         {
-            throw new LogException(LogFailure.Unreadable, $"{what()} is intact but cannot be applied: {e.Message}. "
+            throw new LogException(LogFailure.Unreadable, $"{describe()} is intact but cannot be applied: {e.Message}. "
                 + "The manager stops rather than skip it; a newer version may have written it.", e);
         }
     }

@@ -5,7 +5,7 @@ namespace Orchestrator.Raft;
 /// <summary>Publishes the node's status from its loop to other threads.</summary>
 internal sealed class StatusBoard(MemberStatus first)
 {
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private MemberStatus _current = first;
     private Leadership? _leadership;
     private TaskCompletionSource _changed = NewSource();
@@ -17,7 +17,7 @@ internal sealed class StatusBoard(MemberStatus first)
     public void Show(MemberStatus status, Leadership? leadership)
     {
         TaskCompletionSource? changed = null;
-        lock (_gate)
+        lock (_lock)
         {
             if (!status.IsSameGroupAs(_current) || leadership != _leadership)
                 (changed, _changed) = (_changed, NewSource());
@@ -29,7 +29,7 @@ internal sealed class StatusBoard(MemberStatus first)
 
     public void Close()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _closed = true;
             _leadership = null;
@@ -42,11 +42,11 @@ internal sealed class StatusBoard(MemberStatus first)
     {
         while (true)
         {
-            var seen = See();
-            yield return seen.Status;
-            if (seen.IsLast)
+            var observed = Observe();
+            yield return observed.Status;
+            if (observed.IsLast)
                 yield break;
-            await seen.Changed.WaitAsync(ct);
+            await observed.Changed.WaitAsync(ct);
         }
     }
 
@@ -55,22 +55,22 @@ internal sealed class StatusBoard(MemberStatus first)
     {
         while (true)
         {
-            var seen = See();
-            if (seen.IsLast || seen.Leadership is { Lost.IsCancellationRequested: false })
-                return seen.Leadership;
-            await seen.Changed.WaitAsync(ct);
+            var observed = Observe();
+            if (observed.IsLast || observed.Leadership is { Lost.IsCancellationRequested: false })
+                return observed.Leadership;
+            await observed.Changed.WaitAsync(ct);
         }
     }
 
-    private SeenStatus See()
+    private Observation Observe()
     {
-        lock (_gate)
-            return new SeenStatus(_current, _leadership, _changed.Task) { IsLast = _closed };
+        lock (_lock)
+            return new Observation(_current, _leadership, _changed.Task) { IsLast = _closed };
     }
 
     private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private sealed record SeenStatus(MemberStatus Status, Leadership? Leadership, Task Changed)
+    private sealed record Observation(MemberStatus Status, Leadership? Leadership, Task Changed)
     {
         public bool IsLast { get; init; }
     }

@@ -12,7 +12,7 @@ internal sealed partial class StatusView(NodeLoopContext context)
     private ImmutableArray<PeerStatus> _peers = [];
     private bool _hasLoggedLoss;
 
-    /// <summary>Refreshes the peer statuses once per tick; doing so on every turn would be too costly.</summary>
+    /// <summary>Refreshes the peer statuses once per tick; every loop iteration would be too costly.</summary>
     public void Tick()
     {
         var peers = ImmutableArray.CreateBuilder<PeerStatus>();
@@ -21,7 +21,7 @@ internal sealed partial class StatusView(NodeLoopContext context)
             if (member.Id == context.Self)
                 continue;
             var link = context.Transport.LinkTo(member.Id);
-            var known = context.Core.Progress.FirstOrDefault(each => each.Id == member.Id);
+            var known = context.Core.Progress.FirstOrDefault(peer => peer.Id == member.Id);
             var isReachable = context.IsReachable(member.Id);
             var problem = link.IsUp && !isReachable ? Unresponsive : link.Problem;
             peers.Add(new PeerStatus(member, known.Match, isReachable, problem) { Format = link.Format });

@@ -12,7 +12,7 @@ internal static class StoredState
     public static void Read(RaftNodeOptions options, RaftContext context)
     {
         var opened = RaftStorage.Open(
-            NodeOpening.StorageOptions(options, context), context.Disk, context.Ids.Fill, context.Logger);
+            NodeOpener.StorageOptions(options, context), context.Disk, context.Ids.Fill, context.Logger);
         using var storage = opened.Storage;
         Replay(opened, context);
     }

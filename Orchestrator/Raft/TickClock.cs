@@ -20,8 +20,8 @@ internal sealed class TickClock : IDisposable
     }
 
     /// <summary>
-    /// Ticks since the last call. After a pause of the whole process they come at once, but no more than
-    /// <paramref name="atMost"/>: enough to see that time has passed, too few to count as several elections.
+    /// Ticks since the last call. After a pause of the whole process they are capped at <paramref name="atMost"/>:
+    /// enough to show that time has passed, but too few to count as several elections.
     /// </summary>
     public int Take(int atMost)
     {

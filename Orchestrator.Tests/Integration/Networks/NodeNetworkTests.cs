@@ -764,10 +764,10 @@ public sealed class NodeNetworkTests
         await lab.StartAsync(1, "web", RouterLab.Network);
         await lab.StartAsync(2, "web", RouterLab.Network);
         var (one, two, three) = (lab.Hosts[0], lab.Hosts[1], lab.Hosts[2]);
-        Assert.That(await WaysOf(one), Is.EqualTo(new[] { new WayFacts(two.Address, 1450, true) }));
+        Assert.That(await WaysOf(one), Is.EqualTo(new[] { new PeerPath(two.Address, 1450, true) }));
         Assert.That(await WaysOf(three), Is.EquivalentTo(new[]
         {
-            new WayFacts(one.Address, 1450, true), new WayFacts(two.Address, 1450, true),
+            new PeerPath(one.Address, 1450, true), new PeerPath(two.Address, 1450, true),
         }));
 
         await lab.RunAsync(lab.Fabric, "ip", "link", "set", "v2", "mtu", "1400");
@@ -775,14 +775,14 @@ public sealed class NodeNetworkTests
         await lab.RunAsync(lab.Fabric, "ip", "link", "set", "v2", "mtu", "1500");
 
         await lab.RunAsync(two.Path, "iptables", "-A", "INPUT", "-p", "udp", "--dport", "4789", "-j", "DROP");
-        Assert.That(await WaysOf(one), Is.EqualTo(new[] { new WayFacts(two.Address, 0, false) }), "it is closed there");
-        Assert.That(await WaysOf(two), Is.EqualTo(new[] { new WayFacts(one.Address, 0, true) }), "it is closed here");
+        Assert.That(await WaysOf(one), Is.EqualTo(new[] { new PeerPath(two.Address, 0, false) }), "it is closed there");
+        Assert.That(await WaysOf(two), Is.EqualTo(new[] { new PeerPath(one.Address, 0, true) }), "it is closed here");
 
         Assert.That((await one.Network.ExamineAsync(CancellationToken.None))!.LacksRules, Is.False);
         await lab.RunAsync(one.Path, "nft", "flush", "ruleset");
         Assert.That((await one.Network.ExamineAsync(CancellationToken.None))!.LacksRules, Is.True);
 
-        static async Task<WayFacts[]> WaysOf(LabHost host) =>
+        static async Task<PeerPath[]> WaysOf(LabHost host) =>
             [.. (await host.Network.ExamineAsync(CancellationToken.None))!.Ways];
     }
 

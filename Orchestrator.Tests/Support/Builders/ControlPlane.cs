@@ -134,7 +134,7 @@ internal sealed class ControlPlane(int seed = 1)
     {
         var id = new FileId(Ids.Next());
         if (State.SecretNamed(name) is { } present)
-            Apply([.. FileVersions.Succession(State, present, present with { Id = id }, Now)]);
+            Apply([.. FileVersions.RotationChanges(State, present, present with { Id = id }, Now)]);
         else
             Apply(Change.Create(new Secret { Id = id, Meta = ObjectMeta.New(Now), Name = name }));
         return State.SecretNamed(name)!;

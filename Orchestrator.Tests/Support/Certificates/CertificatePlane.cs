@@ -61,7 +61,7 @@ internal static class CertificatePlane
     {
         var secret = new Secret { Id = new FileId(plane.Ids.Next()), Name = name, Namespace = space, Data = data };
         if (plane.State.In(space).SecretNamed(name) is { } present)
-            plane.Apply([.. FileVersions.Succession(plane.State, present, secret, plane.Now)]);
+            plane.Apply([.. FileVersions.RotationChanges(plane.State, present, secret, plane.Now)]);
         else
             plane.Apply(Change.Create(secret));
     }

@@ -362,7 +362,7 @@ internal sealed class LabHost(int number, string space) : IDisposable
         File.WriteAllText($"{directory}/resolv.conf", $"nameserver {RouterLab.Client}\n");
         return new NodeNetworkSettings(directory, binary, "")
         {
-            HostSpace = space, Plugin = "", Resolvers = $"{directory}/resolv.conf",
+            HostNetns = space, Plugin = "", Resolvers = $"{directory}/resolv.conf",
         };
     }
 

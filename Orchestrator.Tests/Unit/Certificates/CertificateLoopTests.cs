@@ -161,7 +161,7 @@ public sealed class CertificateLoopTests : IAsyncDisposable
         (_rig.Hint, var start) = ("behind NAT", _clock.GetUtcNow());
         await _rig.DeployAsync(Spec(Host));
         var row = await _rig.UntilAsync(Host, one => one.Current is not null, stepSeconds: 0.5);
-        Assert.That(row.Attempts.Single(), Is.GreaterThanOrEqualTo(start + AcmeWork.SelfCheckPatience));
+        Assert.That(row.Attempts.Single(), Is.GreaterThanOrEqualTo(start + AcmeWork.SelfCheckTimeout));
     }
 
     [Test]

@@ -100,7 +100,7 @@ public sealed class DnsDomainTests : IAsyncDisposable
         var secret = new Secret { Id = new FileId("id"), Name = "dns", Data = Encoding.UTF8.GetBytes("A=x/y+z\nB=host:0123456789abcdef") };
         const string log = "2030/01/01 00:00:00 [INFO] started\n2030/01/01 00:00:01 failed:\n\t/x%2Fy%2Bz?key=other 0123456789abcdef "
             + "urn:ietf:params:acme:error:rateLimited :: retry after 2030-01-02 00:00:00 UTC\n";
-        var error = LegoOutput.FailureOf(new ProgramAnswer(1, "", log), new DnsCredentials(secret), "host1", new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
+        var error = LegoOutput.FailureOf(new ProgramOutcome(1, "", log), new DnsCredentials(secret), "host1", new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
         Assert.That(error.Message, Does.StartWith("lego on host1 exited with code 1: failed: /[A] [B] urn:"));
         Assert.That((error.IsRateLimit, error.RetryAfter), Is.EqualTo((true, TimeSpan.FromDays(1))));
     }

@@ -84,7 +84,7 @@ public sealed class GatewayRoutesTests
         Assert.That(Next(), Is.Null);
         var present = _plane.State.SecretNamed("users")!;
         var rotated = present with { Id = new FileId("next"), Data = Encoding.UTF8.GetBytes($"user:{Hash}") };
-        _plane.Apply([.. FileVersions.Succession(_plane.State, present, rotated, _plane.Now)]);
+        _plane.Apply([.. FileVersions.RotationChanges(_plane.State, present, rotated, _plane.Now)]);
         Assert.That(Next()!.Services.Single().Http!.Gateway.BasicAuth, Is.EqualTo($"user:{Hash}"));
     }
 

@@ -119,7 +119,7 @@ public sealed class RegistryLoginTests
             File.SetUnixFileMode(program, UnixFileMode.UserRead | UnixFileMode.UserExecute);
             System.Environment.SetEnvironmentVariable("PATH", $"{directory.FullName}:{path}");
             var answer = await CredentialHelper.RunAsync("swarmnettest", "get", "reg.example.com", TimeProvider.System, default);
-            Assert.That(answer, Is.EqualTo(new ProgramAnswer(3, "get reg.example.com")));
+            Assert.That(answer, Is.EqualTo(new ProgramOutcome(3, "get reg.example.com")));
             var missing = await Assert.ThrowsAsync<CliException>(
                 () => CredentialHelper.RunAsync("swarmnetmissing", "get", "x", TimeProvider.System, default));
             Assert.That(missing!.Message, Does.StartWith("cannot run docker-credential-swarmnetmissing"));
@@ -165,17 +165,17 @@ public sealed class RegistryLoginTests
             RunHelper = (name, action, text, _) => Task.FromResult(FakeHelper(name, action, text)),
         };
 
-    private ProgramAnswer FakeHelper(string name, string action, string text)
+    private ProgramOutcome FakeHelper(string name, string action, string text)
     {
         if (action == "store")
             kept[$"{name} {(string)JsonNode.Parse(text)!["ServerURL"]!}"] = text;
         var key = $"{name} {text}";
         return action switch
         {
-            "get" when !kept.ContainsKey(key) => new ProgramAnswer(1, "credentials not found in native keychain"),
-            "get" => new ProgramAnswer(0, kept[key]),
-            "erase" => new ProgramAnswer(kept.Remove(key) ? 0 : 1, ""),
-            _ => new ProgramAnswer(0, ""),
+            "get" when !kept.ContainsKey(key) => new ProgramOutcome(1, "credentials not found in native keychain"),
+            "get" => new ProgramOutcome(0, kept[key]),
+            "erase" => new ProgramOutcome(kept.Remove(key) ? 0 : 1, ""),
+            _ => new ProgramOutcome(0, ""),
         };
     }
 }

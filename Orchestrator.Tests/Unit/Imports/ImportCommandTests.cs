@@ -159,7 +159,7 @@ public sealed class ImportCommandTests
         Assert.That(prepared.ExitCode, Is.Zero, prepared.Error);
         using var old = new OldSwarmClient(ApiAddress.Parse(swarm.Address), TimeProvider.System);
         using var api = new ApiClient(ApiAddress.Parse(AddressOf(host)), TimeProvider.System);
-        var scene = new ImportScene(await old.ReadAsync(default), await api.ReadClusterAsync([], default));
+        var scene = new ImportState(await old.ReadAsync(default), await api.ReadClusterAsync([], default));
         foreach (var move in CutoverPlan.For(scene, scene.Units).SelectMany(one => one.Services))
             await api.CreateServiceAsync(ManagerCheck.WithIds(move.Spec, scene.New), null, default);
 

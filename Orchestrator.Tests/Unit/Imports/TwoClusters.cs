@@ -33,7 +33,7 @@ internal sealed class TwoClusters
 
     public Dictionary<string, string> Choices { get; } = [];
 
-    public ImportScene Scene => new(
+    public ImportState Scene => new(
         Old with
         {
             Nodes = OldNodes, Tasks = Tasks,

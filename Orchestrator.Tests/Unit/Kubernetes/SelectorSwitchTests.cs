@@ -28,7 +28,7 @@ public sealed class SelectorSwitchTests
         Assert.That(Ports(prefix + "green"), Is.EqualTo(ports));
         Assert.That(Ports(prefix + "blue"), Is.Empty);
         foreach (var old in before.Services.Values)
-            Assert.That(TemplateIdentity.RunAlike(old.Spec, cluster.Service(old.Spec.Name).Spec), old.Spec.Name);
+            Assert.That(TemplateIdentity.AreEquivalent(old.Spec, cluster.Service(old.Spec.Name).Spec), old.Spec.Name);
     }
 
     [Test]

@@ -26,7 +26,7 @@ public sealed class ControllerWatchTests
 
     private static string? Received(StateChange change)
     {
-        var agenda = new ControllerAgenda(new EchoController(), () => 0);
+        var agenda = new ControllerQueue(new EchoController(), () => 0);
         agenda.Follow(change, DateTimeOffset.UnixEpoch);
         return agenda.TakeDue(DateTimeOffset.UnixEpoch).SingleOrDefault();
     }

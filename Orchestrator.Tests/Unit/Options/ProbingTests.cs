@@ -4,18 +4,18 @@ namespace Orchestrator.Tests.Unit.Options;
 
 public sealed class ProbingTests
 {
-    [TestCase("http", "8080", ProbeWay.Http, "http://localhost:8080/")]
-    [TestCase("http", ":8080/healthz?full=1", ProbeWay.Http, "http://localhost:8080/healthz?full=1")]
-    [TestCase("http", "8080/healthz", ProbeWay.Http, "http://localhost:8080/healthz")]
-    [TestCase("http", "/healthz", ProbeWay.Http, "http://localhost:80/healthz")]
-    [TestCase("http", "127.0.0.1:81/a b", ProbeWay.Http, "http://localhost:81/a%20b")]
-    [TestCase("http", " https://localhost:8443/x ", ProbeWay.Http, "https://localhost:8443/x")]
-    [TestCase("tcp", "5432", ProbeWay.Tcp, "5432")]
-    [TestCase("tcp", ":5432", ProbeWay.Tcp, "5432")]
-    [TestCase("exec", """["pg_isready", ""]""", ProbeWay.Exec, """["pg_isready", ""]""")]
-    [TestCase("grpc", ":9090/shop.Orders", ProbeWay.Grpc, "9090/shop.Orders")]
-    [TestCase("cmd", "pg_isready -q", ProbeWay.Command, "pg_isready -q")]
-    public void A_probe_target_accepts_common_notations(string way, string text, ProbeWay expected, string target)
+    [TestCase("http", "8080", ProbeKind.Http, "http://localhost:8080/")]
+    [TestCase("http", ":8080/healthz?full=1", ProbeKind.Http, "http://localhost:8080/healthz?full=1")]
+    [TestCase("http", "8080/healthz", ProbeKind.Http, "http://localhost:8080/healthz")]
+    [TestCase("http", "/healthz", ProbeKind.Http, "http://localhost:80/healthz")]
+    [TestCase("http", "127.0.0.1:81/a b", ProbeKind.Http, "http://localhost:81/a%20b")]
+    [TestCase("http", " https://localhost:8443/x ", ProbeKind.Http, "https://localhost:8443/x")]
+    [TestCase("tcp", "5432", ProbeKind.Tcp, "5432")]
+    [TestCase("tcp", ":5432", ProbeKind.Tcp, "5432")]
+    [TestCase("exec", """["pg_isready", ""]""", ProbeKind.Exec, """["pg_isready", ""]""")]
+    [TestCase("grpc", ":9090/shop.Orders", ProbeKind.Grpc, "9090/shop.Orders")]
+    [TestCase("cmd", "pg_isready -q", ProbeKind.Command, "pg_isready -q")]
+    public void A_probe_target_accepts_common_notations(string way, string text, ProbeKind expected, string target)
     {
         var spec = SpecOf(("swarmnet.live." + way, text));
         Assert.That(OptionRules.Validate(spec), Is.Null);

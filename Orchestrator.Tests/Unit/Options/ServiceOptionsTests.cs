@@ -63,7 +63,7 @@ public sealed class ServiceOptionsTests
         foreach (var label in labels.Split(' '))
         {
             var spec = Spec(label);
-            Assert.That(TemplateIdentity.RunAlike(spec, Spec("")), Is.EqualTo(!replacesTasks), label);
+            Assert.That(TemplateIdentity.AreEquivalent(spec, Spec("")), Is.EqualTo(!replacesTasks), label);
             Assert.That(OptionRules.Active(spec).SingleOrDefault()?.RequiredFormat ?? 0, Is.EqualTo(format), label);
             Assert.That(OptionRules.RequiredAbilities(spec, spec), Is.EqualTo(abilities), label);
         }

@@ -56,7 +56,7 @@ public sealed class PluginManifestTests
             try
             {
                 var manifest = PluginManifestReader.Read(Encoding.UTF8.GetBytes(text));
-                Assert.That(PluginWords.IsName(manifest.Name) && manifest.Command[0].Length > 0, text);
+                Assert.That(PluginTerms.IsName(manifest.Name) && manifest.Command[0].Length > 0, text);
             }
             catch (FormatException)
             {

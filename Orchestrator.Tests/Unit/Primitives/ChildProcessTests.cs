@@ -46,7 +46,7 @@ public sealed class ChildProcessTests
 
         var result = await child.CaptureAsync(MoreThanAPipeHolds, Limit, new FakeTimeProvider(), ct);
 
-        Assert.That(result, Is.EqualTo(new ProgramAnswer(3, expected, expected)));
+        Assert.That(result, Is.EqualTo(new ProgramOutcome(3, expected, expected)));
     }
 
     [TestCase("timeout", System.Threading.Tasks.TaskStatus.RanToCompletion)]

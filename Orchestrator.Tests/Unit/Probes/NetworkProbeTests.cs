@@ -32,7 +32,7 @@ internal sealed class NetworkProbeTests
             return Task.CompletedTask;
         });
         var url = $"http://localhost:PORT{path}".Replace("PORT", $"{PortOf(server)}", StringComparison.Ordinal);
-        Assert.That(await AskAsync(Probe(ProbeWay.Http, url) with { FollowsRedirects = follows }),
+        Assert.That(await AskAsync(Probe(ProbeKind.Http, url) with { FollowsRedirects = follows }),
             Is.EqualTo(failure.Length == 0 ? "" : $"GET {url}: {failure}"));
     }
 
@@ -49,7 +49,7 @@ internal sealed class NetworkProbeTests
             seen = $"{headers.Host}|{headers.UserAgent}|{headers.Accept}|{headers.ContentType}|{headers["X-Time"]}";
             return Task.CompletedTask;
         }, listen => listen.UseHttps(certificate));
-        var probe = Probe(ProbeWay.Http, $"https://localhost:{PortOf(server)}/") with
+        var probe = Probe(ProbeKind.Http, $"https://localhost:{PortOf(server)}/") with
         {
             Headers = ["host: shop.test", "User-Agent: mine", "Accept:", "Content-Type: text/plain", "X-Time: 12:00"],
         };
@@ -60,7 +60,7 @@ internal sealed class NetworkProbeTests
     public async Task A_server_that_is_bound_to_another_address_fails_the_probe()
     {
         await using var server = await ServeAsync(_ => Task.CompletedTask);
-        Assert.That(await AskAsync(Probe(ProbeWay.Tcp, $"{PortOf(server)}"), IPAddress.Parse("127.0.0.2")), Is.Not.Empty);
+        Assert.That(await AskAsync(Probe(ProbeKind.Tcp, $"{PortOf(server)}"), IPAddress.Parse("127.0.0.2")), Is.Not.Empty);
     }
 
     [TestCase("", "")]
@@ -83,14 +83,14 @@ internal sealed class NetworkProbeTests
             http.Response.AppendTrailer("grpc-status", "0");
         }, listen => listen.Protocols = HttpProtocols.Http2);
         var target = $"{PortOf(server)}{service}";
-        Assert.That(await AskAsync(Probe(ProbeWay.Grpc, target)), Is.EqualTo(failure.Length == 0 ? "" : $"gRPC {target}: {failure}"));
+        Assert.That(await AskAsync(Probe(ProbeKind.Grpc, target)), Is.EqualTo(failure.Length == 0 ? "" : $"gRPC {target}: {failure}"));
     }
 
     [Test]
     public async Task A_server_without_http2_fails_a_grpc_probe()
     {
         await using var server = await ServeAsync(_ => Task.CompletedTask, listen => listen.Protocols = HttpProtocols.Http1);
-        Assert.That(await AskAsync(Probe(ProbeWay.Grpc, $"{PortOf(server)}")), Does.StartWith("gRPC "));
+        Assert.That(await AskAsync(Probe(ProbeKind.Grpc, $"{PortOf(server)}")), Does.StartWith("gRPC "));
     }
 
     [TestCase("0000000006120261620801", null)]
@@ -112,7 +112,7 @@ internal sealed class NetworkProbeTests
         }
     }
 
-    private static TaskProbe Probe(ProbeWay way, string target) => new(way, target, new HealthCheck { Timeout = Eventually.Patience });
+    private static TaskProbe Probe(ProbeKind way, string target) => new(way, target, new HealthCheck { Timeout = Eventually.Patience });
 
     private static int PortOf(WebApplication server) => new Uri(server.Urls.Single()).Port;
 

@@ -18,7 +18,7 @@ internal sealed class ProbeCallTests
     {
         using var listener = Listen(out var port);
         var responding = RespondAsync(listener, status);
-        Assert.That(await AskAsync(ProbeWay.Http, $"http://localhost:{port}/healthz"),
+        Assert.That(await AskAsync(ProbeKind.Http, $"http://localhost:{port}/healthz"),
             Is.EqualTo(expected.Replace("PORT", $"{port}", StringComparison.Ordinal)));
         var request = await responding;
         Assert.That(request, Does.StartWith("GET /healthz HTTP/1.1").And.Contain($"Host: localhost:{port}"));
@@ -28,14 +28,14 @@ internal sealed class ProbeCallTests
     public async Task An_unresponsive_listener_passes_the_tcp_probe_and_fails_the_http_probe()
     {
         using var listener = Listen(out var port);
-        Assert.That(await AskAsync(ProbeWay.Tcp, $"{port}"), Is.Empty);
-        Assert.That(await AskAsync(ProbeWay.Http, $"http://localhost:{port}/", patience: 300),
+        Assert.That(await AskAsync(ProbeKind.Tcp, $"{port}"), Is.Empty);
+        Assert.That(await AskAsync(ProbeKind.Http, $"http://localhost:{port}/", patience: 300),
             Is.EqualTo($"GET http://localhost:{port}/: no response within 300ms"));
     }
 
-    [TestCase(ProbeWay.Http, "http://localhost:PORT/", "GET http://localhost:PORT/: Connection refused")]
-    [TestCase(ProbeWay.Tcp, "PORT", "port PORT: Connection refused")]
-    public async Task A_probe_of_a_closed_port_fails(ProbeWay way, string target, string expected)
+    [TestCase(ProbeKind.Http, "http://localhost:PORT/", "GET http://localhost:PORT/: Connection refused")]
+    [TestCase(ProbeKind.Tcp, "PORT", "port PORT: Connection refused")]
+    public async Task A_probe_of_a_closed_port_fails(ProbeKind way, string target, string expected)
     {
         using var closed = new ClosedPort();
         var port = closed.Port;
@@ -47,12 +47,12 @@ internal sealed class ProbeCallTests
     public async Task Control_characters_in_probe_output_are_replaced()
     {
         var runtime = new FakeRuntime(TimeProvider.System) { Answer = _ => new ExecResult(1, "\u001b[2Jgone") };
-        Assert.That(await AskAsync(ProbeWay.Command, "check", runtime: runtime),
+        Assert.That(await AskAsync(ProbeKind.Command, "check", runtime: runtime),
             Is.EqualTo("the probe command exited with code 1:  [2Jgone"));
     }
 
     private static async Task<string> AskAsync(
-        ProbeWay way, string target, int patience = 20_000, FakeRuntime? runtime = null)
+        ProbeKind way, string target, int patience = 20_000, FakeRuntime? runtime = null)
     {
         var answer = await new ProbeCall(runtime ?? new FakeRuntime(TimeProvider.System), TimeProvider.System).AskAsync(
             new TaskProbe(way, target, new HealthCheck { Timeout = TimeSpan.FromMilliseconds(patience) }),

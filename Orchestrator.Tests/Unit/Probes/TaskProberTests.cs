@@ -176,7 +176,7 @@ internal sealed class TaskProberTests
     [TestCase("ready.tcp=80", 30, 30, ExpectedResult = 3000)]
     [TestCase("ready.cmd=check", 20, 30, ExpectedResult = 1000)]
     public double A_starting_task_is_probed_more_often_while_requests_may_be_held(string option, int age, int hold) =>
-        TaskProber.QuickPauseOf(
+        TaskProber.FastIntervalOf(
             ServiceOptions.Readiness.Read(With(option, "ready.interval=10s").ServiceLabels)!,
             TimeSpan.FromSeconds(age), TimeSpan.FromSeconds(hold)).TotalMilliseconds;
 

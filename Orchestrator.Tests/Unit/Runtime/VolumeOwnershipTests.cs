@@ -89,7 +89,7 @@ internal sealed class VolumeOwnershipTests
         Assert.That(Directory.EnumerateFileSystemEntries(Path.Combine(_scratch, "outside")), Is.Empty);
     }
 
-    private Task GiveAsync() => VolumeOwnership.GiveToGroupAsync(Volume, "data", Group, CancellationToken.None);
+    private Task GiveAsync() => VolumeOwnership.ApplyGroupAsync(Volume, "data", Group, CancellationToken.None);
 
     private void MakeDirectory(string path, string mode) =>
         Directory.CreateDirectory(Path.Combine(Volume, path)).UnixFileMode = (UnixFileMode)Convert.ToInt32(mode, 8);

@@ -16,7 +16,7 @@ public sealed class VictimSearchTests
         bool Fits(NodeUsage left) => left.NanoCpus <= cpus && left.MemoryBytes <= memory;
         var fewest = Enumerable.Range(0, 1 << occupants.Length)
             .Select(set => occupants.Index().Where(one => (set >> one.Index & 1) == 1).ToArray())
-            .Where(set => Fits(set.Aggregate(usage, (left, one) => one.Item.LeftBy(left))))
+            .Where(set => Fits(set.Aggregate(usage, (left, one) => one.Item.SubtractFrom(left))))
             .OrderBy(set => set.Length).ThenBy(set => string.Concat(set.Select(one => one.Index)), StringComparer.Ordinal)
             .First();
         var found = VictimSearch.Find(occupants, usage, Fits);
@@ -40,9 +40,9 @@ public sealed class VictimSearchTests
         var (cpus, memory) = (usage.NanoCpus * 9 / 10, usage.MemoryBytes * 9 / 10);
         bool Fits(NodeUsage left) => left.NanoCpus <= cpus && left.MemoryBytes <= memory;
         var found = VictimSearch.Find(occupants, usage, Fits)!.Value;
-        Assert.That(Fits(found.Aggregate(usage, (left, one) => one.LeftBy(left))));
+        Assert.That(Fits(found.Aggregate(usage, (left, one) => one.SubtractFrom(left))));
         foreach (var spared in found)
-            Assert.That(Fits(found.Remove(spared).Aggregate(usage, (left, one) => one.LeftBy(left))), Is.False);
+            Assert.That(Fits(found.Remove(spared).Aggregate(usage, (left, one) => one.SubtractFrom(left))), Is.False);
     }
 
     private static Occupant Holding(int name, long cpus, long memory) => new(

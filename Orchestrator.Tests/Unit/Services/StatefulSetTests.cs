@@ -71,7 +71,7 @@ internal sealed class StatefulSetTests
     {
         var (cluster, task) = Deploy(Formats.DataSafety, Released);
         var stored = cluster.State.SpecOf(task);
-        Assert.That(TemplateIdentity.RunAlike(stored, Labelled(stored, [Current])), Is.True);
+        Assert.That(TemplateIdentity.AreEquivalent(stored, Labelled(stored, [Current])), Is.True);
     }
 
     [Test]

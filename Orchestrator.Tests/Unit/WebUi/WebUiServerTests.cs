@@ -26,7 +26,7 @@ public sealed class WebUiServerTests
     private HttpClient _client = null!;
 
     [SetUp]
-    public Task StartAsync() => StartAsync(new DaemonOptions { PageAddress = new IPEndPoint(IPAddress.Loopback, 0) });
+    public Task StartAsync() => StartAsync(new DaemonOptions { WebUiAddress = new IPEndPoint(IPAddress.Loopback, 0) });
 
     [TearDown]
     public async Task EndAsync()
@@ -276,7 +276,7 @@ public sealed class WebUiServerTests
     public async Task Other_hosts_are_served_with_a_certificate_whose_fingerprint_is_told()
     {
         await EndAsync();
-        await StartAsync(new DaemonOptions { PageAddress = new IPEndPoint(IPAddress.Any, 0), Hostname = "manager1" });
+        await StartAsync(new DaemonOptions { WebUiAddress = new IPEndPoint(IPAddress.Any, 0), Hostname = "manager1" });
         var made = (await _host.PostAsync("/swarmnet/v1/page/tokens", "{}")).Json;
         var address = new Uri((string)made["Address"]!);
         Assert.That((address.Scheme, address.Host), Is.EqualTo(("https", "manager1")));
@@ -298,7 +298,7 @@ public sealed class WebUiServerTests
     public async Task A_terminal_opens_over_HTTP_2_and_reports_a_node_that_is_too_old()
     {
         await EndAsync();
-        await StartAsync(new DaemonOptions { PageAddress = new IPEndPoint(IPAddress.Any, 0), Hostname = "manager1" });
+        await StartAsync(new DaemonOptions { WebUiAddress = new IPEndPoint(IPAddress.Any, 0), Hostname = "manager1" });
         _host.Context.Manager = _host.Context.Manager! with { Streams = new OldNodes() };
         await _host.PostAsync("/services/create", """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Image":"app:1"}}}""");
         await _host.AddTaskAsync(_host.State.ServiceNamed("web")!, 1, TaskState.Running, FakeNode.Id.Value);

@@ -32,7 +32,7 @@ public sealed class WebUiUserTests
             Path.Combine(_directory.FullName, "web.pem"), "manager1", TimeProvider.System, NullLogger.Instance);
         var options = new DaemonOptions
         {
-            PageAddress = new IPEndPoint(IPAddress.Loopback, 0), SocketPath = Path.Combine(_directory.FullName, "api.sock"),
+            WebUiAddress = new IPEndPoint(IPAddress.Loopback, 0), SocketPath = Path.Combine(_directory.FullName, "api.sock"),
         };
         var context = new HostContext(options, TimeProvider.System, NullLoggerFactory.Instance);
         _socket = await ApiServer.StartAsync(context, _host.Context, new ApiSockets());

@@ -302,11 +302,11 @@ public sealed class HookPlanTests
     {
         AddEvents("other");
         var plan = new HookPlan(log, Matches);
-        Assert.That(plan.IsFarBehind(new HookProgress()), Is.False);
+        Assert.That(plan.LagsTooFar(new HookProgress()), Is.False);
         now += TimeSpan.FromHours(2);
         AddEvents("other");
-        Assert.That(new HookPlan(log, Matches).IsFarBehind(new HookProgress()), Is.True);
-        Assert.That(new HookPlan(log, Matches).IsFarBehind(new HookProgress { Done = new EventPlace { Index = 2 } }), Is.False);
+        Assert.That(new HookPlan(log, Matches).LagsTooFar(new HookProgress()), Is.True);
+        Assert.That(new HookPlan(log, Matches).LagsTooFar(new HookProgress { Done = new EventPlace { Index = 2 } }), Is.False);
     }
 
     private static bool Matches(ClusterEvent one) => one.Subject != "other";

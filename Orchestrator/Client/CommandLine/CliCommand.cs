@@ -26,7 +26,7 @@ internal sealed class CliCommand : Command
 
     public bool ActsOnOneHost => ChangesMembership || ShortPath is "log-level" or "rotate-key" or "unlock";
 
-    /// <summary>The group <c>swarm</c> only has aliases of top-level commands.</summary>
+    /// <summary>The path without the group <c>swarm</c>, which only has aliases of top-level commands.</summary>
     private string ShortPath => Path.StartsWith("swarm ", StringComparison.Ordinal) ? Name : Path;
 
     public Func<Invocation, CancellationToken, Task<int>> Run { get; }
@@ -50,7 +50,7 @@ internal sealed class CliCommand : Command
 
     public int MaxArguments { get; init; }
 
-    /// <summary>Flags end at the first argument: what follows is a command line of its own.</summary>
+    /// <summary>Flags end at the first argument. The remaining words are another program's command line.</summary>
     public bool StopsAtFirstArgument { get; init; }
 
     /// <summary>With <see cref="StopsAtFirstArgument"/>: flags end at the second argument instead.</summary>

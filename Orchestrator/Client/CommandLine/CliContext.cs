@@ -71,8 +71,8 @@ public sealed record CliContext
 
     internal Func<string, bool> PathExists { get; init; } = _ => false;
 
-    /// <summary>Takes the path, and whether a link is followed. Returns null if the path does not exist.</summary>
-    internal Func<string, bool, FileFacts?> Examine { get; private init; } = (_, _) => null;
+    /// <summary>Like stat. Takes the path, and whether to follow a link. Returns null for a missing path.</summary>
+    internal Func<string, bool, FileStat?> Examine { get; private init; } = (_, _) => null;
 
     internal Func<string, string?> ReadLink { get; private init; } = _ => null;
 
@@ -90,7 +90,7 @@ public sealed record CliContext
         throw new UnauthorizedAccessException($"this command is not allowed to write files: {path}");
 
     /// <summary>Runs a credential helper. Takes its name, the action and the input.</summary>
-    public Func<string, string, string, CancellationToken, Task<ProgramAnswer>> RunHelper { get; init; } =
+    public Func<string, string, string, CancellationToken, Task<ProgramOutcome>> RunHelper { get; init; } =
         (name, _, _, _) =>
             throw new CliException(CommandLine.ExitCode.Failed, $"this command is not allowed to run programs: {name}");
 
@@ -106,7 +106,7 @@ public sealed record CliContext
     public Func<string, string?> AskSecret { get; init; } = _ => null;
 
     /// <summary>Opens a URL, which may contain a secret, in a browser. Returns false without a browser.</summary>
-    public Func<string, bool> OpenPage { get; init; } = _ => false;
+    public Func<string, bool> OpenInBrowser { get; init; } = _ => false;
 
     /// <summary>Runs the host checks that need no daemon.</summary>
     public Func<Task<IReadOnlyList<FindingDto>>> ExamineHost { get; init; } = () =>
@@ -155,7 +155,7 @@ public sealed record CliContext
         OpenOutput = Console.OpenStandardOutput,
         OpenErrorOutput = Console.OpenStandardError,
         AskSecret = SecretPrompt.Ask,
-        OpenPage = Browser.Open,
+        OpenInBrowser = Browser.Open,
         SshDestination = () => $"{Environment.UserName}@{Environment.MachineName}",
         HandleSignals = true,
         OwnsProcess = true,

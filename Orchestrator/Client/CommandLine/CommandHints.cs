@@ -7,13 +7,13 @@ namespace Orchestrator.Client.CommandLine;
 /// Adds global flags to the commands that a message suggests, so that they act on the same objects. A command that
 /// starts with a flag is left alone, so hints can be applied repeatedly.
 /// </summary>
-/// <param name="Flags">select the daemon; empty, or with a leading space</param>
-/// <param name="IsAboutHost">the message is about the selected host's membership, and not another host's</param>
+/// <param name="Flags">the flags that select the daemon; empty, or with a leading space</param>
+/// <param name="IsAboutHost">whether a suggested init, join or leave is meant for the selected host</param>
 internal readonly partial record struct CommandHints(string Flags, bool IsAboutHost)
 {
     private const string Program = "swarmnet";
 
-    /// <summary>For commands on namespaced objects that name no namespace; null adds none.</summary>
+    /// <summary>Added to commands on namespaced objects that have no namespace flag; null adds nothing.</summary>
     public string? Namespace { get; init; }
 
     public bool IsEmpty => Flags.Length == 0 && Namespace is null;
@@ -22,7 +22,7 @@ internal readonly partial record struct CommandHints(string Flags, bool IsAboutH
         ? text
         : Suggestion().Replace(text, AddFlags);
 
-    /// <summary>The message of a usage error quotes the command that was typed.</summary>
+    /// <summary>For a usage error, only the fix changes, because the other parts quote the typed command.</summary>
     public CliException Apply(CliException error) => IsEmpty ? error : new(
         error.ExitCode, error.ExitCode == ExitCode.Usage ? error.Message : Apply(error.Message),
         error.ExitCode == ExitCode.Usage || error.Where is null ? error.Where : Apply(error.Where),
@@ -53,8 +53,8 @@ internal readonly partial record struct CommandHints(string Flags, bool IsAboutH
             or "logs" or "port-forward" or "rebalance" or "rollout" or "top" or "whoami";
 
     /// <summary>
-    /// Up to the next command, semicolon or line. Excludes nouns ("its swarmnet version"), quotes of the typed command,
-    /// and commands for another host.
+    /// Matches a suggested command up to the next command, semicolon or line end. Excludes nouns ("its swarmnet
+    /// version"), quotes of the typed command, and commands for another host.
     /// </summary>
     [GeneratedRegex("""
         (?<![\w/.-]|(?:\b(?:[Aa]n?|[Tt]he|[Ii]ts|[Tt]his|no|older|newer|whose)|'s|\bon\san?\s\w+:)\s|\bin\s")

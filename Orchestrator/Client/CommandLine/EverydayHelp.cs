@@ -9,7 +9,7 @@ internal static class EverydayHelp
         "secret create", "volume backup", "volume restore", "doctor", "ui",
     ];
 
-    /// <returns>nothing for a command whose flags fit on a screen</returns>
+    /// <returns>empty for a command whose flags fit on a screen</returns>
     public static IEnumerable<string> FlagsOf(string path) => path switch
     {
         "service create" =>

@@ -27,7 +27,7 @@ internal enum FlagSection
 
 internal static class FlagSections
 {
-    /// <summary>System.CommandLine's options have no place for a section, so <see cref="Flag"/> uses this.</summary>
+    /// <summary>Creates an option that can store a section, which System.CommandLine's options cannot.</summary>
     public static Option<T> CreateOption<T>(string name, string[] aliases, string description, string? value) =>
         new SectionedOption<T>(name, aliases) { Description = description, HelpName = value };
 

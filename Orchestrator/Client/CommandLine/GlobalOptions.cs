@@ -72,7 +72,7 @@ internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
             "before the command",
             Suggestions.DidYouMean(word, Names) ?? "See: swarmnet --help");
 
-    /// <summary>The name becomes part of every path, where ".." would select the default namespace.</summary>
+    /// <summary>Validates a name that becomes part of API paths, where ".." would select the default one.</summary>
     public static string CheckNamespace(string name, string where) =>
         name.Length > 0 && name.All(c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-')
             ? name

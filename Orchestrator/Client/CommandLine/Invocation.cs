@@ -43,12 +43,11 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         }
     }
 
-    /// <summary>The warnings of managers that this command has printed.</summary>
+    /// <summary>The warnings from managers that this command has already printed.</summary>
     public HashSet<string> ShownWarnings { get; } = new(StringComparer.Ordinal);
 
     public DateTimeOffset Now => context.Clock.GetUtcNow();
 
-    /// <summary>Opened at the first use.</summary>
     public ApiClient Api => _client ??= new ApiClient(Address, context.Clock) { OnWarning = WarnOnce };
 
     public void WarnOnce(string warning)
@@ -57,7 +56,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
             Error.WriteLine($"Warning: {warning}");
     }
 
-    /// <summary>The same command in another namespace. It is disposed with this one.</summary>
+    /// <summary>Returns this invocation for another namespace. The result is disposed with this instance.</summary>
     public Invocation In(string space)
     {
         if (!_namespaces.TryGetValue(space, out var other))
@@ -82,7 +81,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
 
     public bool IsOn(string flag) => parsed.GetValue<bool>(flag);
 
-    /// <summary>null when it was not given.</summary>
+    /// <summary>The flag's value; null when it was not given.</summary>
     public string? Text(string flag) => parsed.GetValue<string>(flag) switch
     {
         { } format when flag == "--format" && !context.AllowsTemplates
@@ -124,7 +123,7 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         throw CliException.Usage($"{flag} {text}: use one of {string.Join(", ", allowed)}", InCommand, hint);
     }
 
-    /// <param name="allowed">keys this list understands; empty = leave that to the server</param>
+    /// <param name="allowed">the supported filter keys; if empty, the server validates the keys</param>
     public IReadOnlyList<KeyValuePair<string, string>> Filters(params string[] allowed) =>
         ParseEach("--filter", text => FilterSyntax.Parse(text, allowed));
 

@@ -24,7 +24,7 @@ internal static class ManualPage
         WriteRows(output, "EXIT STATUS", HelpWriter.ExitCodes);
     }
 
-    /// <param name="written">a command that has two names is described once</param>
+    /// <param name="written">the commands already written, so that a command with two names appears once</param>
     private static void WriteEntries(TextWriter output, CommandEntry group, HashSet<Func<CliCommand>> written)
     {
         foreach (var entry in group.Children.Where(entry => !entry.Hidden))
@@ -36,11 +36,11 @@ internal static class ManualPage
 
     private static void WriteCommand(TextWriter output, Command command, string path)
     {
-        var own = command as CliCommand;
+        var cliCommand = command as CliCommand;
         var options = command.Options.Count > 0 ? " [OPTION...]" : "";
-        output.WriteLine($".SS {Text($"swarmnet {path}{options} {own?.Usage}".TrimEnd())}");
+        output.WriteLine($".SS {Text($"swarmnet {path}{options} {cliCommand?.Usage}".TrimEnd())}");
         output.WriteLine(Text(command.Description ?? ""));
-        if (own?.Examples is { Count: > 0 } examples)
+        if (cliCommand?.Examples is { Count: > 0 } examples)
         {
             output.WriteLine(".PP\n.EX");
             foreach (var example in examples)
@@ -75,8 +75,8 @@ internal static class ManualPage
     /// </summary>
     private static string Text(string text)
     {
-        var plain = new StringBuilder(text).Replace("\\", "\\e").Replace("-", "\\-").Replace("'", "\\(aq")
+        var escaped = new StringBuilder(text).Replace("\\", "\\e").Replace("-", "\\-").Replace("'", "\\(aq")
             .Replace("`", "\\(ga").Replace("^", "\\(ha").Replace("~", "\\(ti").ToString();
-        return plain.StartsWith('.') ? $"\\&{plain}" : plain;
+        return escaped.StartsWith('.') ? $"\\&{escaped}" : escaped;
     }
 }

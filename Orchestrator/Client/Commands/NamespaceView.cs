@@ -9,17 +9,17 @@ namespace Orchestrator.Client.Commands;
 /// managers authorize them as usual, and older managers give complete results too.
 /// </summary>
 /// <param name="Run">the command in this namespace</param>
-/// <param name="IsCurrent">the caller's other commands act on this namespace</param>
+/// <param name="IsCurrent">whether this is the user's selected namespace</param>
 internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent)
 {
-    private const int RequestsAtOnce = 8;
+    private const int MaxParallel = 8;
 
     /// <summary>The namespaces in which the caller has a role, sorted by name.</summary>
     public static async Task<IReadOnlyList<NamespaceView>> AllAsync(Invocation run, CancellationToken ct)
     {
         try
         {
-            var names = (await run.Api.ListNamespacesAsync(ct)).Select(space => space.Name).ToList();
+            var names = (await run.Api.ListNamespacesAsync(ct)).Select(ns => ns.Name).ToList();
             if (names is [] or [TargetNamespaces.Default])
                 return Only(run);
             var current = await TargetNamespaces.CurrentAsync(run, ct);
@@ -45,7 +45,7 @@ internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent
     {
         var results = new T?[views.Count];
         var denied = 0;
-        var options = new ParallelOptions { MaxDegreeOfParallelism = RequestsAtOnce, CancellationToken = ct };
+        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct };
         await Parallel.ForAsync(0, views.Count, options, async (i, _) =>
         {
             try
@@ -61,6 +61,6 @@ internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent
         return [.. results.OfType<T>()];
     }
 
-    /// <summary><c>blue/web</c>, or the plain name in the current namespace.</summary>
+    /// <summary><c>blue/web</c>, or the unqualified name in the current namespace.</summary>
     public string Qualify(string name) => IsCurrent ? name : $"{Name}/{name}";
 }

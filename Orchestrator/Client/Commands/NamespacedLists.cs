@@ -21,8 +21,8 @@ internal static class NamespacedLists
         var lists = await NamespaceView.ReadAsync(await NamespaceView.AllAsync(run, ct), async view =>
         {
             using var output = new CollectedList();
-            using var own = view.Run.WritingTo(output);
-            await command.Run(own, ct);
+            using var scoped = view.Run.WritingTo(output);
+            await command.Run(scoped, ct);
             var lines = output.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
             return new Result(view.Name, output.Cells, PrintsNames(command.Path) ? lines.Select(view.Qualify) : lines);
         }, ct);
@@ -33,7 +33,7 @@ internal static class NamespacedLists
         return ExitCode.Ok;
     }
 
-    /// <summary>With <c>--quiet</c>. Passed to <c>rm</c>, a plain name would select the wrong object.</summary>
+    /// <summary>Lists whose <c>--quiet</c> prints names. Unqualified, <c>rm</c> would pick the wrong object.</summary>
     private static bool PrintsNames(string path) =>
         path is "stack ls" or "volume ls" or "service-account ls" or "service-name ls";
 

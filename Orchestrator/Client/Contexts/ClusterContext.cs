@@ -5,7 +5,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Contexts;
 
-/// <summary>How to reach one cluster, and as whom: the content of a context's file.</summary>
+/// <summary>The content of a context's file: the addresses of one cluster, and the credential for it.</summary>
 internal sealed record ClusterContext
 {
     private const int MaxHosts = 100;

@@ -55,8 +55,8 @@ internal sealed class ContextStore(PrivateFolder folder, TimeProvider clock)
         var began = clock.GetTimestamp();
         while (true)
         {
-            if (Guard("", folder.TryLock) is { } held)
-                return held;
+            if (Guard("", folder.TryLock) is { } fileLock)
+                return fileLock;
             if (clock.GetElapsedTime(began) > LockTimeout)
                 throw new CliException(
                     ExitCode.Conflict, "another command is changing the contexts", $"in {folder.PathOf("")}");

@@ -37,7 +37,7 @@ internal sealed class LoginRenewal(CliContext context, string name, ClusterConte
     private async Task<SavedLogin?> RenewAsync(CancellationToken ct)
     {
         var store = ContextStore.Of(context);
-        using var held = await store.LockAsync(ct);
+        using var storeLock = await store.LockAsync(ct);
         var current = store.Read(name);
         if (current.CaCertificate != saved.CaCertificate)
             throw new CliException(ExitCode.Conflict, $"context {name} was changed while this command was running");

@@ -8,7 +8,7 @@ internal static class MultiContextRun
 {
     private const int MaxInputBytes = 64 << 20;
 
-    /// <summary>Not interactive, not endless, and without a file as the result.</summary>
+    /// <summary>Excludes commands that are interactive, stream indefinitely or write a file.</summary>
     public static bool Supports(string path) => path.Split(' ') switch
     {
         [_, "logs" or "prune"] or ["stack", "config"] => false,

@@ -55,7 +55,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
 
     public static CliException Failed(Observation service, Verdict verdict, ServiceProgress progress)
     {
-        var what = verdict.Kind == VerdictKind.RolledBack
+        var message = verdict.Kind == VerdictKind.RolledBack
             ? $"service {service.Name} was rolled back: {verdict.Message}"
             : $"service {service.Name}: {verdict.Message}";
         var next = verdict.Kind switch
@@ -65,7 +65,7 @@ internal sealed class ConvergenceWatcher(Invocation run, ProgressPrinter? printe
                 + $"Run it again: swarmnet service update --force {service.Name}",
             _ => $"See why: swarmnet service ps {service.Name}\nRoll back: swarmnet service rollback {service.Name}",
         };
-        return new CliException(ExitCode.NotConverged, what, Reasons(progress), next);
+        return new CliException(ExitCode.NotConverged, message, Reasons(progress), next);
     }
 
     private CliException TimedOut(string service, TimeSpan timeout)

@@ -18,7 +18,7 @@ internal sealed record ObservedTask(int Slot, string NodeId, string State, strin
 }
 
 /// <summary>A snapshot of a service.</summary>
-/// <param name="Wanted">tasks that should run, or should complete for a job; not used for global ones</param>
+/// <param name="Wanted">the desired number of running tasks, or of completions for a job; unused if global</param>
 internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
 {
     /// <summary>The API's value; "" if there is no update.</summary>
@@ -48,10 +48,10 @@ internal sealed record Observation(string Name, ServiceKind Kind, int Wanted)
     /// <summary>Names of the nodes that are not down, by id.</summary>
     public IReadOnlyDictionary<string, string> Nodes { get; init; } = ImmutableDictionary<string, string>.Empty;
 
-    /// <summary>The managers hold the update back; <see cref="UpdateMessage"/> names the job.</summary>
+    /// <summary>The update waits for a job; <see cref="UpdateMessage"/> names it.</summary>
     public bool IsHeld => UpdateCode == UpdateStatusDto.Held;
 
-    /// <summary>No task has run the new version; <see cref="UpdateMessage"/> says why.</summary>
+    /// <summary>No task has run the new version; <see cref="UpdateMessage"/> has the reason.</summary>
     public bool IsUnverified => UpdateCode == UpdateStatusDto.Unverified;
 
     /// <summary><see cref="UpdateMessage"/> has the progress or the result of the canary analysis.</summary>

@@ -10,12 +10,12 @@ internal static class OutageWarnings
     {
         if (service is not { UpdateState: "updating" or "rollback_started" })
             yield break;
-        var held = service.Tasks.Where(task => task.DesiredState == "ready")
+        var slots = service.Tasks.Where(task => task.DesiredState == "ready")
             .Select(task => task.Slot > 0 ? $"{service.Name}.{task.Slot}" : service.Name).Distinct().ToList();
-        if (held.Count == 0)
+        if (slots.Count == 0)
             yield break;
-        var more = held.Count > MaxNamed ? $" and {held.Count - MaxNamed} more" : "";
-        yield return $"Warning: {string.Join(", ", held.Take(MaxNamed))}{more} may be down until the managers return: "
+        var more = slots.Count > MaxNamed ? $" and {slots.Count - MaxNamed} more" : "";
+        yield return $"Warning: {string.Join(", ", slots.Take(MaxNamed))}{more} may be down until the managers return: "
             + "the old task stops first, and only a new task that is prepared on the same node starts without them.";
     }
 

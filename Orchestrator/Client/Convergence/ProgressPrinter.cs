@@ -51,14 +51,14 @@ internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool r
             Show(Array.Empty<string>());
     }
 
-    /// <summary>A line that the flags make longer is cut again, because a wrapped line cannot be redrawn.</summary>
+    /// <summary>Adds CLI flags to hints, then truncates again, because a wrapped line cannot be redrawn.</summary>
     private string WithHints(string line)
     {
         var complete = (output as HintWriter)?.Hints.Apply(line) ?? line;
         return complete == line ? line : ProgressLines.Cut(complete, style);
     }
 
-    /// <summary>One write, so that nothing flickers.</summary>
+    /// <summary>Uses a single write to avoid flicker.</summary>
     private void Redraw(IReadOnlyList<string> lines)
     {
         if (lines.SequenceEqual(_last, StringComparer.Ordinal))

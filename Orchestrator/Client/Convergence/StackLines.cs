@@ -21,13 +21,13 @@ internal static class StackLines
         var done = stack.Count(service => service.IsConverged);
         return
         [
-            .. shown.SelectMany(service => Of(service, style)).Take(maxLines)
+            .. shown.SelectMany(service => LinesOf(service, style)).Take(maxLines)
                 .Append($"overall progress: {done} out of {stack.Count} services")
                 .Select(line => ProgressLines.Cut(line, style)),
         ];
     }
 
-    private static IEnumerable<string> Of(ObservedService service, LineStyle style)
+    private static IEnumerable<string> LinesOf(ObservedService service, LineStyle style)
     {
         var (seen, progress, verdict) = service;
         yield return seen.FirstDue is not null

@@ -53,15 +53,15 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
 
         async Task<bool> PollAsync(CancellationToken token)
         {
-            // First, so that the observation explains the outcome.
+            // Read the status first, so that the services read afterwards explain its outcome.
             _status = Revision is { } number ? await ReadStatusAsync(number, token) : null;
             var seen = (await reader.ReadAllAsync(label, token))
                 .ToDictionary(service => service.Name, StringComparer.Ordinal);
-            var gone = trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name));
+            var removedName = trackers.Keys.FirstOrDefault(name => !seen.ContainsKey(name));
             if (_status?.State == DeploymentStatusDto.Superseded)
-                throw Superseded(gone);
-            if (_status is null && gone is not null)
-                throw new CliException(ExitCode.NotFound, $"service {gone} was removed during the deployment");
+                throw Superseded(removedName);
+            if (_status is null && removedName is not null)
+                throw new CliException(ExitCode.NotFound, $"service {removedName} was removed during the deployment");
             _last =
                 [.. trackers.Where(one => seen.ContainsKey(one.Key)).Select(one => Judge(seen[one.Key], one.Value))];
             printer?.Show(_last);
@@ -115,8 +115,8 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
             return new CliException(
                 ExitCode.NotConverged, InertText.Of(_status!.Message ?? ""), null,
                 $"See why: swarmnet stack ps {stack}{(IsDeployment ? $"\n{undo}" : "")}");
-        foreach (var other in failed[..^1])
-            run.Hints.Apply(other).WriteTo(run.Error);
+        foreach (var failure in failed[..^1])
+            run.Hints.Apply(failure).WriteTo(run.Error);
         var last = failed[^1];
         if (!IsDeployment || !_last.Any(one => one.Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack))
             return last;

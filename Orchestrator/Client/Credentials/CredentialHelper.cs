@@ -14,7 +14,7 @@ internal static class CredentialHelper
 
     /// <returns>the helper's output: a secret on success, otherwise the error</returns>
     /// <exception cref="CliException">the helper cannot be started, or times out</exception>
-    public static async Task<ProgramAnswer> RunAsync(
+    public static async Task<ProgramOutcome> RunAsync(
         string name, string action, string input, TimeProvider clock, CancellationToken ct)
     {
         var program = $"docker-credential-{name}";

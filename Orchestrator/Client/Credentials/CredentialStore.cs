@@ -23,9 +23,9 @@ internal sealed class CredentialStore(CliContext context)
         var server = ServerOf(registry);
         if (_config.HelperOf(server) is not { } helper)
             return _config.Find(server);
-        var answer = await context.RunHelper(helper, "get", server, ct);
+        var response = await context.RunHelper(helper, "get", server, ct);
         // Helpers report "not found" with their own wording, and with the same exit code as any failure.
-        return answer.ExitCode == 0 ? Read(answer.Output, helper, server) : null;
+        return response.ExitCode == 0 ? Read(response.Output, helper, server) : null;
     }
 
     public async Task SaveAsync(string registry, RegistryCredentials credentials, CancellationToken ct)
@@ -65,17 +65,17 @@ internal sealed class CredentialStore(CliContext context)
 
     private async Task CallHelperAsync(string helper, string action, string input, CancellationToken ct)
     {
-        var answer = await context.RunHelper(helper, action, input, ct);
-        if (answer.ExitCode != 0)
-            throw new CliException(ExitCode.Failed, $"docker-credential-{helper} {action} failed: {answer.Output}");
+        var response = await context.RunHelper(helper, action, input, ct);
+        if (response.ExitCode != 0)
+            throw new CliException(ExitCode.Failed, $"docker-credential-{helper} {action} failed: {response.Output}");
     }
 
     private static RegistryCredentials Read(string json, string helper, string server)
     {
         try
         {
-            var answer = JsonNode.Parse(json)!;
-            var (user, secret) = (answer["Username"]!.GetValue<string>(), answer["Secret"]!.GetValue<string>());
+            var response = JsonNode.Parse(json)!;
+            var (user, secret) = (response["Username"]!.GetValue<string>(), response["Secret"]!.GetValue<string>());
             return user == TokenUser
                 ? new RegistryCredentials { IdentityToken = secret, Server = server }
                 : new RegistryCredentials { User = user, Password = secret, Server = server };

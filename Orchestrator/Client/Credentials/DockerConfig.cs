@@ -52,9 +52,9 @@ internal sealed class DockerConfig
     /// <summary>The server's credential helper; null if this file stores its credentials.</summary>
     public string? HelperOf(string server)
     {
-        var own = (_content["credHelpers"] as JsonObject)?
+        var registryHelper = (_content["credHelpers"] as JsonObject)?
             .FirstOrDefault(entry => IsSame(entry.Key, server)).Value;
-        return Text(own) ?? Text(_content["credsStore"]);
+        return Text(registryHelper) ?? Text(_content["credsStore"]);
     }
 
     /// <summary>null if the file has no credentials for the server.</summary>

@@ -7,6 +7,6 @@ public sealed record ExistingObject(string Namespace, string Kind, string Name, 
     /// <summary>The names of its secrets or configs.</summary>
     public ImmutableArray<string> Files { get; init; } = [];
 
-    /// <summary>Lacks a key that is known only by the hash in a name.</summary>
+    /// <summary>The data keys, except those that are known only by a hash in a secret's or config's name.</summary>
     public ImmutableArray<string> Keys { get; init; } = [];
 }

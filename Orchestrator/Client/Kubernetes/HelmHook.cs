@@ -10,7 +10,7 @@ public sealed record HelmHook(ImmutableArray<string> Events, int Weight)
     internal const string Install = "install";
     internal const string Upgrade = "upgrade";
 
-    /// <summary>Otherwise it is only for a test, a rollback or a removal.</summary>
+    /// <summary>False for a hook that runs only on test, rollback or uninstall.</summary>
     internal bool IsDeployed => IsFor(Install) || IsFor(Upgrade);
 
     /// <returns>null for an ordinary object</returns>
@@ -18,7 +18,7 @@ public sealed record HelmHook(ImmutableArray<string> Events, int Weight)
     {
         if (annotations[Manifest.HookAnnotation].Text is not { } events)
             return null;
-        // Helm also takes an invalid weight for 0.
+        // Helm also treats an invalid weight as 0.
         _ = int.TryParse(annotations["helm.sh/hook-weight"].Text, CultureInfo.InvariantCulture, out var weight);
         return new HelmHook([.. events.Split(',', StringSplitOptions.TrimEntries)], weight);
     }

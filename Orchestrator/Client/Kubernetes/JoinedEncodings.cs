@@ -21,10 +21,10 @@ internal static partial class JoinedEncodings
             text.Append(SavedText.Decode(piece[..length])).Append(SavedText.Decode(piece[length..]));
             start = end;
         }
-        return FileMark().Replace(text.ToString(), "");
+        return FileBom().Replace(text.ToString(), "");
     }
 
-    /// <summary>UTF-8 has no NUL bytes, so it can start only after the last one.</summary>
+    /// <summary>The length of the leading UTF-16 text. Appended UTF-8 can start only after the last NUL.</summary>
     private static int Utf16Length(ReadOnlySpan<byte> piece)
     {
         if (piece is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..]))
@@ -38,15 +38,15 @@ internal static partial class JoinedEncodings
         return tail + starts.FirstOrDefault(start => start.Index % 2 == 0)?.Index ?? piece.Length;
     }
 
-    /// <summary>Two adjacent characters can have the bytes of a mark, so ASCII must follow it.</summary>
+    /// <summary>A UTF-16 byte order mark (BOM). ASCII must follow, because two characters can mimic a BOM.</summary>
     [GeneratedRegex(@"\xFF\xFE(?:#\x00|(?:[\t-~]\x00){2})|\xFE\xFF(?:\x00#|(?:\x00[\t-~]){2})")]
     private static partial Regex Utf16Start();
 
     [GeneratedRegex(@"(?=\xEF\xBB\xBF|[\r\n]{0,4}(?:---|apiVersion:|kind:|# [ -~]{2}|\{\s{0,16}""[a-z])|\n\z)")]
     private static partial Regex Utf8Start();
 
-    /// <summary>After indentation or an opening quote, a mark belongs to a file that is embedded as a value.</summary>
+    /// <summary>A file's BOM. One after indentation or an opening quote belongs to an embedded value.</summary>
     [GeneratedRegex(
         @"^\uFEFF+|\uFEFF(?<!^ +.|: ?[""'].)(?=---|apiVersion:|kind:|metadata:|[#{\r\n])", RegexOptions.Multiline)]
-    private static partial Regex FileMark();
+    private static partial Regex FileBom();
 }

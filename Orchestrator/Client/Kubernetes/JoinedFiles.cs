@@ -140,7 +140,7 @@ internal sealed partial class JoinedFiles(string text, ComposeFile file, Problem
     [GeneratedRegex(@"---(?=\n*\z|\n---\s)(?<=[^-\s]---)(?<!#.*)")]
     private static partial Regex SeparatorInLastValue();
 
-    /// <summary>In the last line with a value, outside of quotes.</summary>
+    /// <summary>An unquoted # directly after the value in the last line that has a value.</summary>
     [GeneratedRegex(@"(?<=\n)[^#""'\n]*[^#\s""']#.*\n(?>\n|#.*)*\z")]
     private static partial Regex AttachedComment();
 }

@@ -20,7 +20,7 @@ public sealed class Manifest
 
     public required string Name { get; init; }
 
-    /// <summary>Empty if the object names none.</summary>
+    /// <summary>Empty if the object has no metadata.namespace.</summary>
     public required string Namespace { get; init; }
 
     public ComposePlace Place => Body.Place;
@@ -41,8 +41,8 @@ public sealed class Manifest
     {
         if (Body.Find(StoredKeys) is not null)
             return Body;
-        string[] holders = ["data", "stringData", "binaryData"];
-        var keys = holders.SelectMany(holder => (Body.Find(holder) as YamlMap)?.Entries ?? [])
+        string[] dataFields = ["data", "stringData", "binaryData"];
+        var keys = dataFields.SelectMany(dataField => (Body.Find(dataField) as YamlMap)?.Entries ?? [])
             .Select(entry => entry.Key).Distinct().Select(key => new YamlText(key, IsQuoted: true, Place));
         // A misspelled field may hold values too.
         var identity = Body.Entries.Where(entry => entry.Key is "apiVersion" or "kind" or "metadata");

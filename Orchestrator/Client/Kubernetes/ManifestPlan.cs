@@ -7,7 +7,7 @@ public sealed record ManifestInput
     /// <summary>The value of the stack label on everything that is planned.</summary>
     public required string Stack { get; init; }
 
-    /// <summary>For objects that name none.</summary>
+    /// <summary>The default for objects without metadata.namespace.</summary>
     public required string Namespace { get; init; }
 
     public required ImmutableArray<Manifest> Manifests { get; init; }

@@ -36,9 +36,9 @@ public static partial class ManifestReader
             if (content.Length > SourceFiles.Largest)
                 throw problems.Fatal(place, $"the file is too large: the limit is {SourceFiles.Largest} bytes. Split "
                     + "it into several files in one folder");
-            if ((total += content.Length) > SourceFiles.LargestTogether)
+            if ((total += content.Length) > SourceFiles.MaxCombinedBytes)
                 throw problems.Fatal(
-                    place, $"the files exceed the total limit of {SourceFiles.LargestTogether / 1_000_000} MB");
+                    place, $"the files exceed the total limit of {SourceFiles.MaxCombinedBytes / 1_000_000} MB");
             try
             {
                 foreach (var document in JoinedFiles.Read(JoinedEncodings.Decode(content), file, problems))

@@ -37,7 +37,7 @@ internal static class LogFrameReader
                     ExitCode.Failed, "the log stream is garbled", $"frame header {Convert.ToHexString(header)}");
             var payload = new byte[length];
             if (!await FillAsync(stream, payload, ct) && length > 0)
-                throw CutOff();
+                throw Truncated();
             if (header[0] == SystemError && !LegacyErrors.IsIncompleteLog(payload))
                 throw new CliException(
                     ExitCode.Failed, $"the daemon ended the log: {Encoding.UTF8.GetString(payload).Trim()}");
@@ -50,7 +50,7 @@ internal static class LogFrameReader
     {
         var filled = await ReadAsync(stream, buffer, ct);
         if (filled > 0 && filled < buffer.Length)
-            throw CutOff();
+            throw Truncated();
         return filled == buffer.Length;
     }
 
@@ -62,11 +62,11 @@ internal static class LogFrameReader
         }
         catch (Exception e) when (e is IOException or HttpRequestException)
         {
-            throw CutOff();
+            throw Truncated();
         }
     }
 
-    private static CliException CutOff() => new(
+    private static CliException Truncated() => new(
         ExitCode.Unreachable, "the log stream was cut off", null,
         "The daemon stopped or the connection broke: run the command again.");
 }

@@ -23,33 +23,33 @@ internal static class LogLineParser
 
     public static ParsedLine Parse(ReadOnlyMemory<byte> text, bool withTime)
     {
-        var time = withTime ? Take(ref text) : "";
-        var own = new Dictionary<string, string>(StringComparer.Ordinal);
+        var time = withTime ? TakeWord(ref text) : "";
+        var ids = new Dictionary<string, string>(StringComparer.Ordinal);
         var others = new List<string>();
-        foreach (var pair in Take(ref text).Split(',', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var pair in TakeWord(ref text).Split(',', StringSplitOptions.RemoveEmptyEntries))
         {
             var at = pair.IndexOf('=', StringComparison.Ordinal);
             var key = Unescape(at < 0 ? pair : pair[..at]);
             if (key.StartsWith(Prefix, StringComparison.Ordinal))
-                own[key[Prefix.Length..]] = at < 0 ? "" : Unescape(pair[(at + 1)..]);
+                ids[key[Prefix.Length..]] = at < 0 ? "" : Unescape(pair[(at + 1)..]);
             else
                 others.Add(pair);
         }
         return new ParsedLine(
-            time, own.GetValueOrDefault("node.id", ""), own.GetValueOrDefault("service.id", ""), own.GetValueOrDefault(
+            time, ids.GetValueOrDefault("node.id", ""), ids.GetValueOrDefault("service.id", ""), ids.GetValueOrDefault(
                 "task.id", ""))
         {
             Details = string.Join(',', others),
-            Container = own.GetValueOrDefault("container.name", ""),
+            Container = ids.GetValueOrDefault("container.name", ""),
             Message = text,
         };
     }
 
-    private static string Take(ref ReadOnlyMemory<byte> text)
+    private static string TakeWord(ref ReadOnlyMemory<byte> text)
     {
-        var space = text.Span.IndexOf((byte)' ');
-        var word = space < 0 ? "" : Encoding.UTF8.GetString(text.Span[..space]);
-        text = text[(space + 1)..];
+        var blank = text.Span.IndexOf((byte)' ');
+        var word = blank < 0 ? "" : Encoding.UTF8.GetString(text.Span[..blank]);
+        text = text[(blank + 1)..];
         return word;
     }
 

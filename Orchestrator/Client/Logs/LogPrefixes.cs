@@ -25,7 +25,7 @@ internal sealed class LogPrefixes(Invocation run)
             _nodes[node.Id] = NameSearch.NameOf(node);
         foreach (var task in await run.Api.ListTasksAsync(
             [.. services.Select(service => KeyValuePair.Create("service", service.Id))], ct))
-            _labels[task.Id] = Describe(task);
+            _labels[task.Id] = LabelOf(task);
         _width = _labels.Values.Select(label => label.Length).DefaultIfEmpty().Max();
     }
 
@@ -51,22 +51,22 @@ internal sealed class LogPrefixes(Invocation run)
             var task = await run.Api.GetTaskAsync(line.TaskId, ct);
             if (task.NodeId is { Length: > 0 } nodeId && !_nodes.ContainsKey(nodeId))
                 _nodes[nodeId] = NameSearch.NameOf(await run.Api.GetNodeAsync(nodeId, ct));
-            return Describe(task);
+            return LabelOf(task);
         }
         catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
         {
-            var id = ShownWords.Id(line.TaskId, inFull: false);
+            var id = TextFormat.Id(line.TaskId, inFull: false);
             return $"{Name(_services, line.ServiceId)}.{id}@{Name(_nodes, line.NodeId)}";
         }
     }
 
-    private string Describe(TaskDto task)
+    private string LabelOf(TaskDto task)
     {
-        var slot = ShownWords.Slot(task) ?? ShownWords.Id(task.NodeId ?? "", inFull: false);
-        var id = run.IsOn("--no-task-ids") ? "" : "." + ShownWords.Id(task.Id, run.IsOn("--no-trunc"));
+        var slot = TextFormat.Slot(task) ?? TextFormat.Id(task.NodeId ?? "", inFull: false);
+        var id = run.IsOn("--no-task-ids") ? "" : "." + TextFormat.Id(task.Id, run.IsOn("--no-trunc"));
         return $"{Name(_services, task.ServiceId ?? "")}.{slot}{id}@{Name(_nodes, task.NodeId ?? "")}";
     }
 
     private string Name(Dictionary<string, string> names, string id) =>
-        run.IsOn("--no-resolve") ? ShownWords.Id(id, run.IsOn("--no-trunc")) : names.GetValueOrDefault(id, id);
+        run.IsOn("--no-resolve") ? TextFormat.Id(id, run.IsOn("--no-trunc")) : names.GetValueOrDefault(id, id);
 }

@@ -32,7 +32,7 @@ internal static class FormatOption
         }
     }
 
-    /// <summary>The shell hands <c>\t</c> and <c>\n</c> through as two characters.</summary>
+    /// <summary>The shell passes <c>\t</c> and <c>\n</c> as two characters each.</summary>
     private static string Unescape(string format) =>
         format.Replace("\\t", "\t", StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal);
 

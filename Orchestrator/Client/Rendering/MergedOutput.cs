@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>The output of a command in one of several contexts. A list's table stays in cells.</summary>
+/// <summary>The output of a command in one of several contexts. A table is kept as unformatted cells.</summary>
 internal sealed class CollectedOutput() : StringWriter(CultureInfo.InvariantCulture)
 {
     /// <summary>With the header first.</summary>
@@ -23,7 +23,7 @@ internal sealed class MergedOutput(TextWriter output)
     private JsonArray? _array;
     private bool _isIndented;
 
-    /// <summary>Whether a table or JSON has shown the result.</summary>
+    /// <summary>Whether the result is shown as a table or as JSON.</summary>
     public bool IsListing { get; private set; }
 
     public void Add(string context, CollectedOutput collected)

@@ -64,9 +64,9 @@ internal static class ContainerFlags
         container.CapabilityDrop = Merge(container.CapabilityDrop, dropped, added);
     }
 
-    private static List<string>? Merge(IReadOnlyList<string>? old, List<string> more, List<string> less)
+    private static List<string>? Merge(IReadOnlyList<string>? old, List<string> more, List<string> toRemove)
     {
-        var merged = (old ?? []).Except(less, StringComparer.Ordinal).Union(more, StringComparer.Ordinal)
+        var merged = (old ?? []).Except(toRemove, StringComparer.Ordinal).Union(more, StringComparer.Ordinal)
             .Order(StringComparer.Ordinal).ToList();
         return merged.Count == 0 ? null : merged;
     }

@@ -87,10 +87,10 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
         var texts = run.List(flag).SelectMany(text => Split?.Invoke(text) is [_, ..] items ? items : [text]).ToList();
         if (texts.Count == 0)
             return;
-        var (values, means) = (Get(spec) ?? [], Means ?? ((text, value) => Key(value) == text));
-        WarnOfMissing(run, flag, texts.Where(text => !values.Any(value => means(text, value))));
+        var (values, matches) = (Get(spec) ?? [], Means ?? ((text, value) => Key(value) == text));
+        WarnOfMissing(run, flag, texts.Where(text => !values.Any(value => matches(text, value))));
         if (values.Count > 0)
-            Set(spec, values.Where(value => !texts.Any(text => means(text, value))).ToList());
+            Set(spec, values.Where(value => !texts.Any(text => matches(text, value))).ToList());
     }
 }
 

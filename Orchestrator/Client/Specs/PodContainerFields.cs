@@ -8,14 +8,14 @@ namespace Orchestrator.Client.Specs;
 /// <c>service create</c> that concern one container, without their dashes.
 /// </summary>
 /// <param name="Before">the container that it starts before; null for the default position</param>
-/// <param name="Flags">its settings, as a command line of their own; it never contacts the daemon</param>
+/// <param name="Flags">its settings, parsed as a separate command line that never contacts the daemon</param>
 internal sealed record PodContainerFields(string Name, string? Before, Invocation Flags)
 {
     private static readonly ImmutableArray<string> OwnKeys = ["name", "image", "args", "before", "scratch"];
 
     private static IEnumerable<string> ContainerKeys => ContainerFlags.Options().Concat(HealthFlags.Options())
         .Select(option => option.Name).Where(flag => flag != "--hostname")
-        .Concat(ServiceOptions.All.Where(one => PerContainerOptions.Contains(one.Label)).Select(one => one.Flag))
+        .Concat(ServiceOptions.All.Where(opt => PerContainerOptions.Contains(opt.Label)).Select(opt => opt.Flag))
         .Select(flag => flag[2..])
         .Union(
         [
@@ -23,29 +23,29 @@ internal sealed record PodContainerFields(string Name, string? Before, Invocatio
             "limit-cpu", "limit-memory", "limit-pids", "reserve-cpu", "reserve-memory",
         ]);
 
-    /// <exception cref="FormatException">says what is wrong with the text</exception>
+    /// <exception cref="FormatException">the text is invalid</exception>
     public static PodContainerFields Parse(Invocation run, string text)
     {
         var command = new CliCommand("service create", "", (_, _) => Task.FromResult(ExitCode.Ok))
         {
             Flags = SpecBuilder.CreateOptions(),
         };
-        var (own, flags) = (new Dictionary<string, string>(StringComparer.Ordinal), new List<string>());
+        var (values, flags) = (new Dictionary<string, string>(StringComparer.Ordinal), new List<string>());
         foreach (var (key, value) in CsvFields.ParsePairs(text))
             if (key == "scratch")
                 flags.Add($"--mount={ScratchMount(CsvFields.Required(key, value))}");
             else if (!OwnKeys.Contains(key))
                 flags.Add(FlagOf(command, key, value));
-            else if (!own.TryAdd(key, CsvFields.Required(key, value)))
+            else if (!values.TryAdd(key, CsvFields.Required(key, value)))
                 throw new FormatException($"{key} is given twice");
-        if (!own.TryGetValue("name", out var name) || !own.TryGetValue("image", out var image))
+        if (!values.TryGetValue("name", out var name) || !values.TryGetValue("image", out var image))
             throw new FormatException("name and image are required, as in name=log,image=busybox");
         var words = new ArgumentNormalizer(command, command.Path, stopAtFirstArgument: false)
-            .Read([.. flags, "--", image, .. ShellWords.Split(own.GetValueOrDefault("args", ""))]);
+            .Read([.. flags, "--", image, .. ShellWords.Split(values.GetValueOrDefault("args", ""))]);
         var parsed = command.Parse(words.Tokens, new ParserConfiguration { ResponseFileTokenReplacer = null });
         return parsed.Errors is [var error, ..]
             ? throw new FormatException(error.Message)
-            : new(name, own.GetValueOrDefault("before"), new Invocation(command, parsed, run.Context, run.Globals));
+            : new(name, values.GetValueOrDefault("before"), new Invocation(command, parsed, run.Context, run.Globals));
     }
 
     /// <param name="run">looks up the secrets and configs</param>

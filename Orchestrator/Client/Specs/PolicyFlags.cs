@@ -43,7 +43,7 @@ internal static class PolicyFlags
     public static void Apply(Invocation run, ServiceSpecDto spec)
     {
         ApplyRestart(run, spec);
-        // Docker's client states stop-first with the first flag, which would override the default for domains.
+        // Docker's CLI sets stop-first once any flag is given, which would override the default for domains.
         var order = spec.Labels?.ContainsKey(GatewayOptions.Domains.Label) == true ? "" : "stop-first";
         spec.UpdateConfig = Rollout(run, "--update-", spec.UpdateConfig, order, ["pause", "continue", "rollback"]);
         spec.RollbackConfig = Rollout(run, "--rollback-", spec.RollbackConfig, order, ["pause", "continue"]);

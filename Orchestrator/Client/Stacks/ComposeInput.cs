@@ -12,7 +12,7 @@ public sealed record ComposeInput
     /// <summary>The enabled profiles; <c>*</c> enables all. Services without a profile are always enabled.</summary>
     public ImmutableArray<string> Profiles { get; init; } = [];
 
-    /// <summary>They replace <c>.env</c>, and later ones win.</summary>
+    /// <summary>Env files that are read instead of <c>.env</c>. Later files override earlier ones.</summary>
     public ImmutableArray<string> EnvironmentFiles { get; init; } = [];
 
     /// <summary><c>COMPOSE_FILE</c> selected the files, so the working directory's <c>.env</c> comes first.</summary>

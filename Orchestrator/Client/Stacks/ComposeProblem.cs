@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Stacks;
 /// <param name="Folder">where its relative paths start</param>
 public sealed record ComposeFile(string Path, string Name, string Folder);
 
-/// <param name="Line">from 1; 0 = the file as a whole</param>
+/// <summary>A source location. Lines start at 1; line 0 means the whole file.</summary>
 public readonly record struct ComposePlace(ComposeFile Source, int Line)
 {
     public override string ToString() => Line == 0 ? Source.Name : $"{Source.Name}:{Line}";

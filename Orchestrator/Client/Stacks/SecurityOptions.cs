@@ -87,7 +87,7 @@ internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string a
     {
         if (text is null)
             return null;
-        // The line ends of a checkout must not replace tasks.
+        // Normalize line endings, so that a different checkout does not cause the tasks to be replaced.
         var profile = Encoding.UTF8.GetBytes(text.ReplaceLineEndings("\n"));
         return SeccompDto.Validate(profile) is { } problem
             ? throw new FormatException($"{path}: {problem}")

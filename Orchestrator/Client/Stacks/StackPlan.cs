@@ -34,7 +34,7 @@ public sealed record StackPlan
     public ImmutableSortedDictionary<string, string> ProjectPaths { get; init; } =
         ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>The volumes of project paths for which the client has files.</summary>
+    /// <summary>The volumes that are initialized with the client's files at a project path.</summary>
     public ImmutableHashSet<string> SeededVolumes { get; init; } = [];
 
     /// <summary>Sources of mounts with <c>rw</c> or <c>read_only: false</c>.</summary>
@@ -58,7 +58,7 @@ public sealed record PlannedService(string Key, ServiceSpecDto Spec, ComposePlac
 }
 
 /// <param name="Image"><c>name:tag</c></param>
-/// <param name="Arguments">of <c>docker build</c></param>
+/// <param name="Arguments">the arguments of <c>docker build</c></param>
 public sealed record PlannedBuild(string Image, ImmutableArray<string> Arguments)
 {
     /// <summary>The builds of the <c>service:</c> contexts, which must precede this one.</summary>

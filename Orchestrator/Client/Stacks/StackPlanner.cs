@@ -45,13 +45,13 @@ public static class StackPlanner
         return (variables.Find(FileVariable) ?? "").Split(separator, StringSplitOptions.RemoveEmptyEntries);
     }
 
-    private static StackPlan Plan(Section root, ComposeInput input, StackReading reading)
+    private static StackPlan Plan(Section root, ComposeInput input, StackSources reading)
     {
         root.Text("version");
         root.Text("name");
         root.Ignore("models", "run the model as a service instead");
         var profiles = (reading.Variables.Find(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries);
-        var services = new ServiceChoice(root, [.. input.Profiles, .. profiles]);
+        var services = new ServiceSelection(root, [.. input.Profiles, .. profiles]);
         if (!input.Profiles.IsEmpty && !input.Profiles.Contains("*") && profiles.Except([.. input.Profiles, ""]).Any())
             root.Problems.Warning(root.Place, $"the profiles of {ProfilesVariable} are enabled too, although Docker "
                 + "Compose would ignore them beside --profile");
@@ -62,7 +62,7 @@ public static class StackPlanner
         root.Close();
         ImmutableArray<PlannedService> planned =
             [.. ServiceOrder.Sort(services).Select(key => ServicePlanner.Plan(key, services.Wanted[key], stack))];
-        SingleHostHabits.Warn(planned, stack.Networks.Used, root.Problems);
+        SingleHostAssumptions.Warn(planned, stack.Networks.Used, root.Problems);
         var folder = Path.GetDirectoryName(Path.GetFullPath(input.Files[0], input.Folder)) ?? "/";
         return new StackPlan
         {
@@ -92,7 +92,7 @@ public static class StackPlanner
         $"./{Path.GetRelativePath(folder, path).TrimEnd('/')}";
 
     /// <summary>The selected files, before they are read.</summary>
-    private sealed record StackFiles(ImmutableArray<ComposeFile> Files, StackReading Reading, ProblemList Problems)
+    private sealed record StackFiles(ImmutableArray<ComposeFile> Files, StackSources Reading, ProblemList Problems)
     {
         public static StackFiles Of(ComposeInput input, ProblemList problems, bool variablesStay)
         {
@@ -104,7 +104,7 @@ public static class StackPlanner
                 throw problems.Fatal(given, "no Compose file is specified");
             var variables = ReadVariables(input, sources, given, problems, variablesStay);
             return new StackFiles(
-                [.. paths.Select(path => sources.Describe(path, folder))], new StackReading(sources, variables),
+                [.. paths.Select(path => sources.Describe(path, folder))], new StackSources(sources, variables),
                 problems);
         }
 

@@ -40,7 +40,7 @@ internal static class WarningReport
             return [first.ToString()];
         var count = same.Length == 2 ? "(and in 1 other place)" : $"(and in {same.Length - 1} other places)";
         var text = first.Subject.Length == 0 ? $"{first.Text} {count}" : $"{first.Subject} {count}: {first.Detail}";
-        var others = same.Skip(1).Select(one => one.Subject.Length == 0 ? $"{one.Place}" : one.Subject).Distinct()
+        var others = same.Skip(1).Select(w => w.Subject.Length == 0 ? $"{w.Place}" : w.Subject).Distinct()
             .ToList();
         return
         [

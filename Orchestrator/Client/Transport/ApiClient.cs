@@ -138,7 +138,7 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         return Read(await SendAsync(request, ct), type);
     }
 
-    /// <summary>Only the handshake is subject to the timeout. The framework's own would hide error messages.</summary>
+    /// <summary>Only the handshake has a timeout. The framework's handshake would hide error messages.</summary>
     public async Task<WebSocket> OpenWebSocketAsync(string path, string protocol, CancellationToken ct)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, Url(path))
@@ -210,9 +210,9 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         {
             return await work(deadline);
         }
-        catch (Exception e) when (Explain(e, caller) is { } plain)
+        catch (Exception e) when (Explain(e, caller) is { } translated)
         {
-            throw plain;
+            throw translated;
         }
     }
 

@@ -45,7 +45,7 @@ internal static class ApiConnection
     {
         var handler = NewHandler();
         handler.ConnectCallback = (request, ct) => ConnectAsync(request.DnsEndPoint, ct);
-        handler.SslOptions.CertificateChainPolicy = Trusting(target.CaCertificate);
+        handler.SslOptions.CertificateChainPolicy = TrustPolicy(target.CaCertificate);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
             errors == SslPolicyErrors.None ? true : throw Untrusted(chain, errors);
         if (target.Certificate is not null)
@@ -54,11 +54,11 @@ internal static class ApiConnection
         return new FailoverHandler(target, handler, clock);
     }
 
-    /// <summary>To a Docker engine, whose certificate must name the host. All arguments are PEM.</summary>
+    /// <summary>Connects to a Docker engine, whose certificate must match the host. All arguments are PEM.</summary>
     /// <exception cref="CryptographicException">the certificates or the key cannot be read</exception>
     public static HttpMessageHandler ToEngine(string caCertificate, string certificate, string key)
     {
-        var trust = Trusting(caCertificate);
+        var trust = TrustPolicy(caCertificate);
         var chain = new X509Certificate2Collection();
         chain.ImportFromPem(certificate);
         var identity = SslStreamCertificateContext.Create(
@@ -87,7 +87,7 @@ internal static class ApiConnection
         return handler;
     }
 
-    private static X509ChainPolicy Trusting(string caCertificate)
+    private static X509ChainPolicy TrustPolicy(string caCertificate)
     {
         var trust = new X509ChainPolicy
         {
@@ -185,8 +185,8 @@ internal static class ApiConnection
     public static CliException NotAccepting(ApiAddress address) =>
         Unresponsive(address, $"the daemon accepted no connection within {ConnectTimeout.TotalSeconds:0} seconds");
 
-    private static CliException Unresponsive(ApiAddress address, string what) => CliException.Transient(
-        ExitCode.NotConverged, what, $"at {address}", "Check the daemon's log: journalctl -u swarmnet");
+    private static CliException Unresponsive(ApiAddress address, string message) => CliException.Transient(
+        ExitCode.NotConverged, message, $"at {address}", "Check the daemon's log: journalctl -u swarmnet");
 
     /// <summary>The runtime reports a missing socket file as "cannot assign requested address".</summary>
     private static string ReasonOf(ApiAddress address, SocketException cause) =>

@@ -30,7 +30,7 @@ internal static class ApiErrors
         };
     }
 
-    /// <summary>Has no status, so that no command takes it for a missing object.</summary>
+    /// <summary>Has no status, so that no command mistakes it for a missing object.</summary>
     public static CliException NoNamespaces(ApiAddress address) => new(
         ExitCode.Failed,
         $"the daemon is too old for namespaces or for this command (namespace: {address.Namespace})",

@@ -4,19 +4,19 @@ namespace Orchestrator.Client.Transport;
 internal sealed class Deadline : IDisposable
 {
     private readonly CancellationTokenSource _timer;
-    private readonly CancellationTokenSource _either;
+    private readonly CancellationTokenSource _linked;
 
     public Deadline(TimeSpan time, TimeProvider clock, CancellationToken caller)
     {
         _timer = new CancellationTokenSource(LongWait.Capped(time), clock);
-        _either = CancellationTokenSource.CreateLinkedTokenSource(_timer.Token, caller);
+        _linked = CancellationTokenSource.CreateLinkedTokenSource(_timer.Token, caller);
     }
 
-    public CancellationToken Token => _either.Token;
+    public CancellationToken Token => _linked.Token;
 
     public void Dispose()
     {
-        _either.Dispose();
+        _linked.Dispose();
         _timer.Dispose();
     }
 }

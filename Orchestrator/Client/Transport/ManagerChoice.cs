@@ -1,12 +1,12 @@
 namespace Orchestrator.Client.Transport;
 
-/// <summary>Finds a healthy manager, and stays with it until it fails.</summary>
+/// <summary>Selects a healthy manager by racing staggered probes, and uses it until it fails.</summary>
 internal sealed class ManagerChoice(TlsTarget target, TimeProvider clock)
 {
     /// <summary>The head start of a manager before the next one is tried too.</summary>
     private static readonly TimeSpan Stagger = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>Outlasts an election.</summary>
+    /// <summary>Longer than a leader election.</summary>
     private static readonly TimeSpan RetryPeriod = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan MaxAgeForWrite = TimeSpan.FromSeconds(1);
@@ -18,7 +18,7 @@ internal sealed class ManagerChoice(TlsTarget target, TimeProvider clock)
 
     public void Confirm(string host) => (_preference, _hasConnected) = (new(host, clock.GetTimestamp()), true);
 
-    public void Reject(string host) => _preference = new(From(host).Skip(1).FirstOrDefault(host), null);
+    public void Reject(string host) => _preference = new(HostsFrom(host).Skip(1).FirstOrDefault(host), null);
 
     /// <param name="isWrite">a write cannot be repeated, so it needs a manager that has just responded</param>
     /// <param name="probe">returns null for a healthy manager</param>
@@ -30,23 +30,23 @@ internal sealed class ManagerChoice(TlsTarget target, TimeProvider clock)
         if (target.Hosts.Count == 1
             || (known.ConfirmedAt is { } at && (!isWrite || clock.GetElapsedTime(at) < MaxAgeForWrite)))
             return known.Host;
-        var began = clock.GetTimestamp();
+        var start = clock.GetTimestamp();
         while (true)
         {
             List<ManagerFailure> failures = [];
-            if (await RaceAsync(new(From(known.Host)), probe, failures, ct) is { } host)
+            if (await RaceAsync(new(HostsFrom(known.Host)), probe, failures, ct) is { } host)
             {
                 Confirm(host);
                 return host;
             }
             var mayRecover = _hasConnected || failures.Exists(failure => failure.Code == ErrorCodes.NoLeader);
-            if (!mayRecover || clock.GetElapsedTime(began) > RetryPeriod)
+            if (!mayRecover || clock.GetElapsedTime(start) > RetryPeriod)
                 throw ManagerFailure.Unreachable(target, failures);
             await Task.Delay(Stagger, clock, ct);
         }
     }
 
-    private IEnumerable<string> From(string first) =>
+    private IEnumerable<string> HostsFrom(string first) =>
         target.Hosts.SkipWhile(host => host != first).Concat(target.Hosts.TakeWhile(host => host != first));
 
     private async Task<string?> RaceAsync(
@@ -61,11 +61,11 @@ internal sealed class ManagerChoice(TlsTarget target, TimeProvider clock)
             {
                 if (waiting.TryDequeue(out var next))
                     running.Add((next, probe(next, race.Token)));
-                await ((Task)Task.WhenAny(running.Select(one => one.Probe)))
+                await ((Task)Task.WhenAny(running.Select(entry => entry.Probe)))
                     .WaitAsync(waiting.Count > 0 ? Stagger : Timeout.InfiniteTimeSpan, clock, ct)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 ct.ThrowIfCancellationRequested();
-                foreach (var done in running.FindAll(one => one.Probe.IsCompleted))
+                foreach (var done in running.FindAll(entry => entry.Probe.IsCompleted))
                 {
                     running.Remove(done);
                     if (await done.Probe is not { } failure)
@@ -78,7 +78,7 @@ internal sealed class ManagerChoice(TlsTarget target, TimeProvider clock)
         finally
         {
             await race.CancelAsync();
-            await ((Task)Task.WhenAll(running.Select(one => one.Probe)))
+            await ((Task)Task.WhenAll(running.Select(entry => entry.Probe)))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -1,9 +1,9 @@
 namespace Orchestrator.Client.Transport;
 
 /// <summary>
-/// One wait of a command. The cluster's work outlives an election or a daemon restart, so a poll that fails with a
-/// transient error is repeated from its beginning. A command sends its first request outside the poller, so that a
-/// wrong address fails at once.
+/// Polls the cluster while a command waits. The cluster's work outlives an election or a daemon restart, so a poll
+/// that fails with a transient error (an outage) is retried. A command sends its first request outside the poller, so
+/// that a wrong address fails at once.
 /// </summary>
 /// <param name="report">prints a line about an outage</param>
 internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<string>? report = null)
@@ -21,7 +21,7 @@ internal sealed class Poller(TimeProvider clock, TimeSpan interval, Action<strin
     /// <summary>If set, the interval doubles until it reaches this.</summary>
     public TimeSpan? MaxInterval { get; init; }
 
-    /// <summary>Ends the wait between two polls, so that no request is cancelled. Replaces the outage limit.</summary>
+    /// <summary>A timeout that is checked between polls, so it cancels no request. Replaces the outage limit.</summary>
     public TimeSpan? Limit { get; init; }
 
     /// <summary>Lines to print when an outage begins: what may be down until it ends.</summary>

@@ -4,9 +4,9 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.Client.Transport;
 
 /// <summary>
-/// Starts ssh so that all connections of this process to one host share one login. Firewalls limit the rate of logins,
-/// and password prompts would overlap. The login ends with the process, so the next command has the account's new
-/// groups and keys.
+/// Starts ssh so that all connections of this process to one host share one login (ControlMaster). Firewalls limit the
+/// rate of logins, and password prompts would overlap. The login ends with the process, so the next command has the
+/// account's new groups and keys.
 /// </summary>
 internal sealed class SshLogins
 {
@@ -57,7 +57,7 @@ internal sealed class SshLogins
         }
     }
 
-    /// <returns>empty if the host has no place for it</returns>
+    /// <returns>a control socket path; empty if there is no usable temporary directory</returns>
     private string NextSocket()
     {
         try

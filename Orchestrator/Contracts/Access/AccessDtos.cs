@@ -19,10 +19,10 @@ public sealed record IdentityDto
     /// <summary>As <c>ROLE:NAMESPACE</c>. Empty for the local administrator and web UI tokens.</summary>
     public IReadOnlyList<string> Roles { get; set; } = [];
 
-    /// <summary>All that is allowed in the namespace, such as <c>update service</c>.</summary>
+    /// <summary>The permissions in the namespace, such as <c>update service</c>.</summary>
     public IReadOnlyList<string> Permissions { get; set; } = [];
 
-    /// <summary>The answer for the query's <c>verb</c> and <c>kind</c>; absent without them.</summary>
+    /// <summary>Whether the query's <c>verb</c> and <c>kind</c> are permitted; absent without them.</summary>
     public bool? Allowed { get; set; }
 
     public DateTimeOffset? ExpiresAt { get; set; }
@@ -80,7 +80,7 @@ public sealed record CredentialRequestDto
     /// <summary>The lifetime; 0 for the default.</summary>
     public long Seconds { get; set; }
 
-    /// <summary>For requests that select none; empty for the namespace of the user's first role.</summary>
+    /// <summary>The default namespace of requests; empty for the namespace of the user's first role.</summary>
     public string Namespace { get; set; } = "";
 }
 

@@ -8,13 +8,13 @@ public sealed record AutoscalingDto
 
     public int Replicas { get; set; }
 
-    /// <summary>What each metric asks for now.</summary>
+    /// <summary>The current value and desired replica count of each metric.</summary>
     public IReadOnlyList<AutoscalingMetricDto> Metrics { get; set; } = [];
 
     /// <summary>Null without <c>predict=true</c>.</summary>
     public PredictionDto? Prediction { get; set; }
 
-    /// <summary>Why the count differs from what the metrics ask for; null if it does not.</summary>
+    /// <summary>Why the replica count differs from the count that the metrics require; null if it does not.</summary>
     public string? Note { get; set; }
 
     /// <summary>The last ten, oldest first.</summary>

@@ -2,7 +2,7 @@ namespace Orchestrator.Contracts;
 
 public sealed record PredictionDto
 {
-    /// <summary>The count that the forecasts ask for now, before limits; 0 if they ask for none.</summary>
+    /// <summary>The replica count that the forecasts require now, before limits; 0 if they require none.</summary>
     public int Replicas { get; set; }
 
     public IReadOnlyList<ForecastDto> Forecasts { get; set; } = [];

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>The backup policy of a volume, of the volumes of a slot template, or of the cluster state.</summary>
+/// <summary>The backup policy of a volume, of per-replica volumes (a slot template), or of the cluster state.</summary>
 public sealed record BackupPolicyDto
 {
     /// <summary>Read-only. Empty for the cluster state.</summary>
@@ -88,10 +88,10 @@ public sealed record BackupStatusDto
     /// <summary>Backups that have failed since the last successful one; at most 10.</summary>
     public int Failures { get; set; }
 
-    /// <summary>Of the last of those failures, or why the schedule cannot run.</summary>
+    /// <summary>The error of the last failed backup, or why the schedule cannot run.</summary>
     public string? Error { get; set; }
 
-    /// <summary>Of the last successful backup.</summary>
+    /// <summary>The warning of the last successful backup.</summary>
     public string? Warning { get; set; }
 }
 
@@ -117,7 +117,7 @@ public sealed record BackupRunDto
 
     public string? Snapshot { get; set; }
 
-    /// <summary>The other volumes that are saved or restored in the same stop.</summary>
+    /// <summary>The other volumes that are saved or restored during the same downtime.</summary>
     public IReadOnlyList<string>? Together { get; set; }
 
     public long BytesDone { get; set; }
@@ -200,7 +200,7 @@ public sealed record VolumeSnapshotDto
     /// <summary>It holds the data that a restore then overwrote.</summary>
     public bool? BeforeRestore { get; set; }
 
-    /// <summary>The other volumes that were saved in the same stop.</summary>
+    /// <summary>The other volumes that were saved during the same downtime.</summary>
     public IReadOnlyList<string>? Together { get; set; }
 
     /// <summary>0 if restic is older than 0.17.</summary>

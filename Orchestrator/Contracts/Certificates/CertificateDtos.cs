@@ -89,7 +89,7 @@ public sealed record DnsDomainDto
     /// <summary><c>NAMESPACE/NAME</c>, or a name in the request's namespace. It holds NAME=VALUE lines.</summary>
     public string Secret { get; set; } = "";
 
-    /// <summary>Those that may have certificates in the domain; <c>*</c> for all. Default: the request's.</summary>
+    /// <summary>The namespaces that may use the domain; <c>*</c> for all. Default: the request's namespace.</summary>
     public IReadOnlyList<string> Namespaces { get; set; } = [];
 
     /// <summary><c>IP[:PORT]</c> of the servers with which lego finds the zone. Default: the leader's.</summary>

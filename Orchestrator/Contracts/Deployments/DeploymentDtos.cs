@@ -6,7 +6,7 @@ namespace Orchestrator.Contracts;
 /// <summary>The write requests of a deployment, in the order that the client prefers.</summary>
 public sealed record DeploymentDto
 {
-    /// <summary>Of the JSON document.</summary>
+    /// <summary>The size limit of the JSON document.</summary>
     public const int MaxBytes = 24 * 1024 * 1024;
 
     public IReadOnlyList<DeploymentRequestDto>? Requests { get; set; }
@@ -38,7 +38,7 @@ public sealed record DeploymentRequestDto
     /// <summary>The name of the object.</summary>
     public string? Name { get; set; }
 
-    /// <summary>As the route takes it. The secrets and configs of a service are looked up by name.</summary>
+    /// <summary>The route's request body. The secrets and configs of a service are looked up by name.</summary>
     public JsonElement? Body { get; set; }
 
     /// <summary>The route's query parameters, except for the version.</summary>
@@ -87,11 +87,11 @@ public sealed record DeploymentPlanDto
     /// <summary>After a submission: the numbers of the stack's revisions to follow, by namespace.</summary>
     public IReadOnlyDictionary<string, ulong>? Revisions { get; set; }
 
-    /// <summary>After a submission: those that concern no single request.</summary>
+    /// <summary>After a submission: the warnings that concern no single request.</summary>
     public IReadOnlyList<string>? Warnings { get; set; }
 }
 
-/// <summary>How far the deployment of a stack's revision is.</summary>
+/// <summary>The progress of the deployment of a stack's revision.</summary>
 public sealed record DeploymentStatusDto
 {
     public const string Running = "running";
@@ -120,7 +120,7 @@ public sealed record DeployedImageDto
 {
     public string Service { get; set; } = "";
 
-    /// <summary>As the Compose file has it.</summary>
+    /// <summary>The image name in the Compose file.</summary>
     public string Name { get; set; } = "";
 
     public string Image { get; set; } = "";

@@ -67,10 +67,10 @@ public sealed record GatewaySettingsDto
     /// <summary>An update must send the version that it read; 0 before the first update.</summary>
     public ObjectVersionDto Version { get; set; } = new();
 
-    /// <summary>Their forwarding headers name the client. Null in an update keeps the list.</summary>
+    /// <summary>Proxies whose forwarding headers identify the client. Null in an update keeps the list.</summary>
     public IReadOnlyList<string>? TrustedProxies { get; set; }
 
-    /// <summary>Their connections may start with a PROXY protocol header. Null in an update keeps the list.</summary>
+    /// <summary>Peers that may send a PROXY protocol header. Null in an update keeps the list.</summary>
     public IReadOnlyList<string>? ProxyProtocolPeers { get; set; }
 
     /// <summary>Null in an update keeps the port.</summary>

@@ -39,7 +39,7 @@ public sealed record LostVolumeDto
     /// <summary>The restore of another volume includes this one.</summary>
     public bool Included { get; set; }
 
-    /// <summary>Why the volume is left alone; absent if it is restored.</summary>
+    /// <summary>Why the volume is skipped; absent if it is restored.</summary>
     public string? Reason { get; set; }
 
     /// <summary>A service has no ready task without the volume.</summary>
@@ -54,10 +54,10 @@ public sealed record NodeRemovalDto
     /// </summary>
     public IReadOnlyList<string> Volumes { get; set; } = [];
 
-    /// <summary>What becomes of the tasks that use these volumes.</summary>
+    /// <summary>The effects on the tasks that use these volumes.</summary>
     public IReadOnlyList<string> VolumeWarnings { get; set; } = [];
 
-    /// <summary>What becomes of the services that keep data in folders of the host.</summary>
+    /// <summary>The effects on the services that keep data in folders of the host.</summary>
     public IReadOnlyList<string> PathWarnings { get; set; } = [];
 }
 

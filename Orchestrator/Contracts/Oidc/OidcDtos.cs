@@ -61,7 +61,7 @@ public sealed record SignInRequestDto
     /// <summary>Null selects the device flow.</summary>
     public string? RedirectUri { get; set; }
 
-    /// <summary>Asks for a refresh token.</summary>
+    /// <summary>Requests a refresh token.</summary>
     public bool Offline { get; set; }
 }
 

@@ -21,7 +21,7 @@ public sealed record ClusterPluginDto
 
     public bool Enabled { get; set; }
 
-    /// <summary>Of each call, in nanoseconds.</summary>
+    /// <summary>The timeout of each call, in nanoseconds.</summary>
     public long Timeout { get; set; }
 
     /// <summary><c>refuse</c> or <c>allow</c>: what happens to writes while an admission plugin is unavailable.

@@ -24,7 +24,7 @@ public sealed record GuaranteeDto
     /// <summary>Billionths of a CPU, bytes or units; -1 removes the guarantee.</summary>
     public long? Amount { get; set; }
 
-    /// <summary>Of the cluster, with up to two decimals.</summary>
+    /// <summary>A percentage of the cluster's capacity, with up to two decimals.</summary>
     public double? Percent { get; set; }
 }
 
@@ -55,7 +55,7 @@ public sealed record QueueResourceDto
 {
     public string Name { get; set; } = "";
 
-    /// <summary>Of the cluster.</summary>
+    /// <summary>The capacity of the whole cluster.</summary>
     public long Capacity { get; set; }
 
     /// <summary>In effect now, also where it is derived from another resource or scaled down.</summary>

@@ -21,7 +21,7 @@ public sealed record ServiceExplanationDto
 
     public PlacementDecisionDto Next { get; set; } = new();
 
-    /// <summary>The most often failed of the tasks that have not recovered yet; null if there are none.</summary>
+    /// <summary>The tasks with the most failures that have not recovered yet; null if there are none.</summary>
     public IReadOnlyList<FailingTaskDto>? Failing { get; set; }
 
     /// <summary>The total number of failing tasks.</summary>

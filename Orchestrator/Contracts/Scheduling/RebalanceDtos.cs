@@ -27,7 +27,7 @@ public sealed record RebalanceDto
     [JsonIgnore(Condition = Never)]
     public int UnderWay { get; set; }
 
-    /// <summary>The hottest nodes that stay hot after these moves, if a service has the usage strategy.</summary>
+    /// <summary>The most loaded nodes still overloaded after these moves; only with the usage strategy.</summary>
     public IReadOnlyList<HotNodeDto>? HotNodes { get; set; }
 }
 

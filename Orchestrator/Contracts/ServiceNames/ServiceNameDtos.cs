@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>A DNS name with its own address and port map, which leads to the tasks of one or more services.</summary>
+/// <summary>A DNS name with its own address and port map, backed by the tasks of one or more services.</summary>
 public sealed record ServiceNameSpecDto
 {
     /// <summary>Unique in the namespace.</summary>
@@ -19,7 +19,7 @@ public sealed record ServiceNameSpecDto
     /// <summary>By name, or <c>NAME.SLOT</c> for one replica. A service need not exist yet.</summary>
     public IReadOnlyList<string>? Services { get; set; }
 
-    /// <summary>Without any, every port leads to the same port of the tasks.</summary>
+    /// <summary>If empty, every port is forwarded to the same port of the tasks.</summary>
     public IReadOnlyList<ServiceNamePortDto>? Ports { get; set; }
 
     /// <summary>It has no address, and resolves to the addresses of the tasks.</summary>
@@ -28,7 +28,7 @@ public sealed record ServiceNameSpecDto
     /// <summary>Tasks are included before they are ready.</summary>
     public bool PublishNotReady { get; set; }
 
-    /// <summary>Each client address stays with one task.</summary>
+    /// <summary>Session affinity: each client address is always routed to the same task.</summary>
     public bool BySource { get; set; }
 
     /// <summary>A host name for which it is a CNAME; excludes services.</summary>

@@ -25,7 +25,7 @@ public sealed record StackRevisionDto
     /// <summary>Absent unless a rollback created the revision.</summary>
     public ulong? RollbackTo { get; set; }
 
-    /// <summary>Against the revision before it. The oldest one lists all its objects as added.</summary>
+    /// <summary>The changes since the previous revision. The oldest one lists all its objects as added.</summary>
     public IReadOnlyList<StackChangeDto> Changes { get; set; } = [];
 }
 

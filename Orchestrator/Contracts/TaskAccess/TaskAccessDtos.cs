@@ -19,10 +19,10 @@ public sealed record ExecRequestDto
     /// <summary><c>NAME=value</c>, in addition to the task's variables.</summary>
     public IReadOnlyList<string> Env { get; set; } = [];
 
-    /// <summary>Empty: the task's.</summary>
+    /// <summary>Empty selects the task's working directory.</summary>
     public string WorkingDir { get; set; } = "";
 
-    /// <summary>Empty: the task's.</summary>
+    /// <summary>Empty selects the task's user.</summary>
     public string User { get; set; } = "";
 
     public bool Stdin { get; set; }
@@ -47,7 +47,7 @@ public sealed record UploadRequestDto
 {
     public string Path { get; set; } = "";
 
-    /// <summary>Of the one file or directory in the archive; empty: extract any archive into the directory.</summary>
+    /// <summary>The archive's only file or directory; if empty, any archive is extracted into the directory.</summary>
     public string SourceName { get; set; } = "";
 
     public bool SourceIsDirectory { get; set; }

@@ -46,12 +46,12 @@ public sealed record UsageHistoryDto
 /// <summary>The deployments and the scaling of a service during one step.</summary>
 public sealed record UsageMarkDto
 {
-    /// <summary>Of the last change.</summary>
+    /// <summary>The time of the last change.</summary>
     public DateTimeOffset Time { get; set; }
 
     public int Deployments { get; set; }
 
-    /// <summary>Of the last deployment.</summary>
+    /// <summary>The revision of the last deployment.</summary>
     public ulong? Revision { get; set; }
 
     public int Scalings { get; set; }

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Contracts;
 
-/// <summary>Binds the project paths of a stack to nodes, before its services are created or updated.</summary>
+/// <summary>Pins a stack's bind mounts of project paths to nodes, before its services are written.</summary>
 public sealed record PathBindRequestDto
 {
     /// <summary>All services of the stack, as they will be sent.</summary>
@@ -20,7 +20,7 @@ public sealed record PathBindRequestDto
     /// <summary>The project folder is on the host of the manager that receives the request.</summary>
     public bool Local { get; set; }
 
-    /// <summary>Of a remote client. A node of this name is tried first.</summary>
+    /// <summary>The host name of a remote client. A node of this name is tried first.</summary>
     public string? Hostname { get; set; }
 }
 

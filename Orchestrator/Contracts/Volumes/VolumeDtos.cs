@@ -66,7 +66,7 @@ public sealed record VolumeMoveDto
 
     public DateTimeOffset CreatedAt { get; set; }
 
-    /// <summary>When the tasks were told to stop.</summary>
+    /// <summary>When the stop of the tasks was requested.</summary>
     public DateTimeOffset? StoppedAt { get; set; }
 
     public DateTimeOffset? EndedAt { get; set; }

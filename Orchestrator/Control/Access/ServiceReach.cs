@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Access;
 
-/// <summary>Finds the specs, nodes and other services that the control of a service extends to. Pure.</summary>
+/// <summary>Finds the specs, nodes and other services that control of a service gives access to. Pure.</summary>
 internal static class ServiceReach
 {
     /// <summary>The specs in use, and those of tasks that are still stopping.</summary>
@@ -21,7 +21,7 @@ internal static class ServiceReach
         if (node.Runtime == NodeDescription.ProcessRuntime)
             yield return new(HostNeeds.ProcessRuntime, $"a task on {node.Hostname}, which uses the process runtime");
         var spec = state.SpecOf(task);
-        // The agent refuses such volumes to a restricted task, and its author must be able to correct the service.
+        // The agent denies host volumes to a restricted task, and its author must be able to correct the service.
         if (node.Runtime == NodeDescription.ProcessRuntime || spec.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             yield break;
         var tracked = VolumeMounts.Of(state, task);
@@ -29,7 +29,7 @@ internal static class ServiceReach
         {
             if (mount is not { Type: MountType.Volume, Source.Length: > 0 } || mount.IsScratch())
                 continue;
-            var name = tracked.FirstOrDefault(one => one.Mount.Source == mount.Source)?.Name;
+            var name = tracked.FirstOrDefault(entry => entry.Mount.Source == mount.Source)?.Name;
             if (name is null || node.Volumes?.Covers(name) != true)
                 yield return new(HostNeeds.Mount,
                     $"the volume {mount.Source}, whose driver options {node.Hostname} does not report");

@@ -5,18 +5,18 @@ namespace Orchestrator.Control.Autoscaling;
 /// <summary>Applies a policy's rates to the recent changes of a replica count.</summary>
 internal sealed class ScalingRates(AutoscalePolicy policy)
 {
-    private readonly TimeSpan _kept = policy.Up.Rates.Concat(policy.Down.Rates).Max(rate => rate.Period);
+    private readonly TimeSpan _retention = policy.Up.Rates.Concat(policy.Down.Rates).Max(rate => rate.Period);
     private readonly Queue<(DateTimeOffset At, int Added)> _changes = [];
 
     public void Add(DateTimeOffset at, int added)
     {
-        while (_changes.TryPeek(out var oldest) && at - oldest.At >= _kept)
+        while (_changes.TryPeek(out var oldest) && at - oldest.At >= _retention)
             _changes.Dequeue();
         if (added != 0)
             _changes.Enqueue((at, added));
     }
 
-    /// <returns>the count between the current and the wanted one that the rates allow now</returns>
+    /// <returns>the count between the current and the desired one that the rates allow now</returns>
     public int Limit(DateTimeOffset now, int current, int wanted)
     {
         if (wanted == current)
@@ -24,8 +24,8 @@ internal sealed class ScalingRates(AutoscalePolicy policy)
         var sign = Math.Sign(wanted - current);
         var rules = sign > 0 ? policy.Up : policy.Down;
         var steps = rules.Rates.Select(Step);
-        var most = rules.Select == RateSelection.Min ? steps.Min() : steps.Max();
-        return current + sign * (int)Math.Clamp(most, 0, Math.Abs(wanted - current));
+        var maxStep = rules.Select == RateSelection.Min ? steps.Min() : steps.Max();
+        return current + sign * (int)Math.Clamp(maxStep, 0, Math.Abs(wanted - current));
 
         long Step(ScalingRate rate)
         {

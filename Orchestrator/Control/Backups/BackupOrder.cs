@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Keeps a backup that would stop a primary in the queue until the standbys are saved. Pure.</summary>
+/// <summary>Delays a backup that would stop a database's primary until its standbys are backed up. Pure.</summary>
 internal static class BackupOrder
 {
     /// <summary>Runs that were queued later than this do not count, or a frequent schedule would starve the primary.

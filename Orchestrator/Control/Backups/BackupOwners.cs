@@ -1,9 +1,11 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The identities in repositories of this cluster, and of those that it was restored from. Pure.</summary>
+/// <summary>
+/// The IDs that tag the snapshots of this cluster and its originals. Each cluster restore (a fork) adds one. Pure.
+/// </summary>
 internal sealed class BackupOwners(Cluster cluster)
 {
-    /// <summary>Shows to any cluster that a restored one took the snapshot.</summary>
+    /// <summary>Marks the ID of a restored cluster, so that any other cluster can recognize its snapshots.</summary>
     public const string ForkPrefix = "restored-";
 
     /// <summary>Oldest first.</summary>
@@ -16,7 +18,7 @@ internal sealed class BackupOwners(Cluster cluster)
     /// <returns>0 for an unrelated cluster, such as a rehearsal of this one; the highest for this cluster</returns>
     public int RankOf(ResticSnapshot snapshot) => Array.IndexOf(_ids, SnapshotNames.OwnerOf(snapshot)) + 1;
 
-    /// <summary>Nothing tells this cluster whether that restore was a recovery or a rehearsal.</summary>
+    /// <summary>This cluster cannot know whether that restore was a recovery or a rehearsal.</summary>
     public bool IsOfUnrelatedFork(ResticSnapshot snapshot) => RankOf(snapshot) == 0
         && SnapshotNames.OwnerOf(snapshot)?.StartsWith(ForkPrefix, StringComparison.Ordinal) == true;
 

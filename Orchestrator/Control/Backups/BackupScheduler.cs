@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Queues the backups that are due, records overdue ones, and bounds the history. Pure.</summary>
 internal static class BackupScheduler
 {
-    /// <summary>Finished runs of each volume. Its last successful backup is kept in addition.</summary>
+    /// <summary>The finished runs that are kept for each volume, besides its last successful backup.</summary>
     public const int KeptRuns = 10;
 
     /// <summary>How long a client can read the result of a run whose volume has no policy.</summary>
@@ -31,7 +31,7 @@ internal static class BackupScheduler
     }
 
     /// <summary>
-    /// For a state that is restored from the past. Repeating one of its restores would discard newer data, and an
+    /// Adjusts a cluster state that was restored. Repeating one of its volume restores would discard newer data, and an
     /// immediate backup would hide the newest snapshot behind an outdated one.
     /// </summary>
     /// <param name="identity">random, for the restored cluster's snapshots</param>
@@ -73,7 +73,7 @@ internal static class BackupScheduler
         var hasPolicy = catalog.PolicyOf(space, volume) is not null;
         var isCovered = hasPolicy && (volume.Length == 0 || BackupPolicy.IsTemplate(volume)
             || BackupCatalog.ActiveCopies(state, space, volume).Length > 0);
-        // It outlives the volume, so that the next backup notices a new volume of that name.
+        // The last backup outlives the volume, so that the next backup notices a new volume of that name.
         var lastBackup =
             runs.LastOrDefault(run => hasPolicy && run is { IsRestore: false, Phase: BackupPhase.Succeeded });
         return runs.Where(run => run.IsOver).Reverse().Where((run, newer) => run != lastBackup

@@ -5,8 +5,8 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// Chooses the task for a dump or restore command. The command runs long after its author was checked, so it carries
-/// the author's access, and is refused in a task that has gained more.
+/// Chooses the task for a dump or restore command. The command runs long after its author was authorized, so it
+/// records the author's permissions, and is rejected in a task that has gained more.
 /// </summary>
 internal static class CommandTargets
 {
@@ -34,9 +34,9 @@ internal static class CommandTargets
 
     public static IEnumerable<string> AccessOf(StateSnapshot state, ServiceTask task)
     {
-        var own = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
+        var service = new Service { Id = task.ServiceId, Spec = state.SpecOf(task), TemplateRevision = task.Revision };
         var group = ServiceReach.Closure(
-            own, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sharers(state, member)));
+            service, member => ServiceReach.Sources(state, member).Concat(ServiceReach.Sharers(state, member)));
         var specs = group.SelectMany(member => ServiceReach.SpecsInUse(state, member)).ToArray();
         return specs.SelectMany(spec => HostNeeds.Of(spec, state, apiPort: null))
             .Concat(group.SelectMany(member => state.TasksOf(member.Id).Values)

@@ -1,12 +1,12 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// A database that was deleted and initialized again keeps its volume, and has files. It is recognized by
-/// comparison with the last backup or restore, and the copy then starts a new lineage. Pure.
+/// Detects a database that was deleted and initialized again, whose volume still has files, by comparison with the
+/// last backup or restore. The volume then gets a new lineage, the ID of its data. Pure.
 /// </summary>
 internal static class EmptiedData
 {
-    /// <summary>Adds the evidence to a request that reads the volume while its tasks run.</summary>
+    /// <summary>Adds the detection thresholds to a request that reads the volume while its tasks run.</summary>
     public static ResticStreamRequest WithCheck(
         ResticStreamRequest request, BackupCatalog catalog, BackupRun run, Volume copy, Node? node)
     {
@@ -15,14 +15,14 @@ internal static class EmptiedData
             || (isInSet && node?.Description.Abilities.HasFlag(AgentAbilities.SafeRestores) != true))
             return request;
         var last = catalog.Runs[BackupPolicy.KeyOf(run.Namespace, run.Volume)]
-            .Where(one => one.Phase == BackupPhase.Succeeded && (one.BytesDone > 0 || one.AcceptsData))
-            .MaxBy(one => one.PhaseStartedAt);
+            .Where(past => past.Phase == BackupPhase.Succeeded && (past.BytesDone > 0 || past.AcceptsData))
+            .MaxBy(past => past.PhaseStartedAt);
         if (last is not { BytesDone: > 0 } || last.Lineage != copy.Lineage)
             return request;
-        // A move creates all files again, and so does a member that copies the data of the others.
+        // A move recreates all files, and so does a replica that copies its data from the others.
         if (run.Member is null && copy.Meta.CreatedAt <= (last.IsRestore ? last.PhaseStartedAt : last.Meta.CreatedAt))
             request = request with { HadDataAt = last.PhaseStartedAt, MinFileBytes = MinFileBytesAfter(last) };
-        // A cache that is rebuilt at each start would discredit the whole set, so its size must have halved too.
+        // A cache that is rebuilt at each start would invalidate its whole group, so its size must have halved too.
         if (isInSet)
             return request with { MinDumpBytes = Math.Max(1, last.BytesDone / 2) };
         // Also after a change of the command, since the new one may fail without an exit code.

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>Decides when the database on a new copy can read a dump. Pure.</summary>
+/// <summary>Decides when the database on a new copy of a volume is ready to import a dump. Pure.</summary>
 internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume copy, DateTimeOffset now)
 {
     /// <summary>For pulling the image and initializing the database.</summary>
@@ -36,7 +36,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
             + (writer.Status.Error is { Length: > 0 } error ? $": {error}" : "");
     }
 
-    /// <returns>why the run waits no longer; null if it may</returns>
+    /// <returns>why the restore fails; null if it may continue to wait</returns>
     public string? Failure()
     {
         if (RunTransitions.ProblemOf(state.Node(copy.NodeId), copy.Hostname) is { } problem)

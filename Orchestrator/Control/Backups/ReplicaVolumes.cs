@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Recognizes the volumes of replicated software, whose members must not return to older data. Pure.</summary>
 internal static class ReplicaVolumes
 {
-    /// <summary>A role probe or the backup policy says that its service replicates the data.</summary>
+    /// <summary>A role probe or the backup policy indicates that the volume's service replicates the data.</summary>
     public static bool IsReplicated(StateSnapshot state, Volume copy) =>
         new BackupCatalog(state).PolicyOf(copy.Namespace, copy.PlainName) is { Settings.DumpsOneMember: true }
         || new VolumeSiblings(state, copy.Namespace).ServicesOf(copy.PlainName)
@@ -16,7 +16,7 @@ internal static class ReplicaVolumes
     public static bool IsMember(StateSnapshot state, Volume copy) =>
         IsReplicated(state, copy) || PeersOf(state, copy).Any();
 
-    /// <summary>For a lost member. If it was the last one, an empty start would lose all the data.</summary>
+    /// <summary>Advice for a lost replica. If it was the last one, an empty start would lose all the data.</summary>
     public static string Advice(StateSnapshot state, Volume copy)
     {
         var reset = $"swarmnet volume reset {EngineNames.Arguments(copy.Name)}";

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Backups;
 
 /// <summary>A repository that has backups.</summary>
-/// <param name="Policy">of its newest backup</param>
+/// <param name="Policy">the policy of its newest backup</param>
 /// <param name="Backups">the last successful one of each volume, newest first</param>
 /// <param name="Last">null if it was never checked</param>
 internal sealed record UsedRepository(string Target, BackupPolicy Policy, BackupRun[] Backups, RepositoryCheck? Last)
@@ -26,19 +26,19 @@ internal static class RepositoryChecks
     {
         var catalog = new BackupCatalog(state);
         var checks = catalog.Policies.SelectMany(policy => policy.Checks, (policy, check) => (policy.Namespace, check))
-            .ToLookup(one => (one.Namespace, one.check.Target), one => one.check);
+            .ToLookup(item => (item.Namespace, item.check.Target), item => item.check);
         return from runs in catalog.Runs
-               let run = runs.LastOrDefault(one => one is { IsRestore: false, Phase: BackupPhase.Succeeded })
+               let run = runs.LastOrDefault(item => item is { IsRestore: false, Phase: BackupPhase.Succeeded })
                let policy = run is null ? null : catalog.PolicyOf(run.Namespace, run.Volume)
                where policy is not null && policy.Settings.Repository.Location == run.Settings.Repository.Location
                orderby run.PhaseStartedAt descending
                group (policy, run) by (policy.Namespace, Target: TargetOf(run)) into same
                select new UsedRepository(
-                   same.Key.Target, same.First().policy, [.. same.Select(one => one.run)],
+                   same.Key.Target, same.First().policy, [.. same.Select(item => item.run)],
                    checks[same.Key].MaxBy(check => check.At));
     }
 
-    /// <summary>A manual backup also asks for a check, and any backup does after a failed one.</summary>
+    /// <summary>A manual backup also triggers a check, and any backup does after a failed check.</summary>
     /// <param name="leader">runs restic for the cluster state</param>
     public static IEnumerable<UsedRepository> Due(StateSnapshot state, NodeId leader, DateTimeOffset now)
     {
@@ -68,8 +68,8 @@ internal static class RepositoryChecks
     {
         if (state.All(StoredKinds.BackupPolicies).GetValueOrDefault(repository.Policy.Key) is not { } policy)
             return [];
-        var others = All(state).Select(one => one.Target).Where(target => target != check.Target).ToHashSet();
-        var kept = policy.Checks.Where(one => others.Contains(one.Target));
+        var others = All(state).Select(item => item.Target).Where(target => target != check.Target).ToHashSet();
+        var kept = policy.Checks.Where(item => others.Contains(item.Target));
         return [Change.Update(policy with { Checks = [.. kept, check] })];
     }
 

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The cluster secrets that open a repository. They are named, so a rotation applies at once. Pure.</summary>
+/// <summary>Resolves a repository's secrets by name, so that a secret rotation applies at once. Pure.</summary>
 internal static class RepositorySecrets
 {
     private const int MaxLength = 1024;

@@ -15,19 +15,19 @@ internal static class ScratchServices
     public static ServiceTask? ModelFor(StateSnapshot state, string space, string volume) =>
         BackupCatalog.ActiveCopies(state, space, volume) is [var copy] ? LoadReadiness.WriterOf(state, copy) : null;
 
-    /// <returns>nothing without a model</returns>
+    /// <returns>no changes if there is no task to copy the spec from</returns>
     public static ImmutableArray<Change> Create(StateSnapshot state, BackupRun run, DateTimeOffset now)
     {
         if (ModelFor(state, run.Namespace, run.Source) is not { } model)
             return [];
         var (original, source) = (state.SpecOf(model), EngineNames.Of(run.Namespace, run.Source));
-        var replaced = VolumeMounts.Of(state, model).Where(one => one.Name == source)
-            .Select(one => one.Mount.Source).ToHashSet();
+        var replaced = VolumeMounts.Of(state, model).Where(item => item.Name == source)
+            .Select(item => item.Mount.Source).ToHashSet();
         var spec = new ServiceSpec
         {
             Name = $"restore-{run.Id}", Namespace = run.Namespace, Restrictions = original.Restrictions,
             Labels = original.Labels.RemoveRange(original.Labels.Keys.Where(key => !ProbeOptions.IsProbeLabel(key))),
-            Template = original.Template.MapContainers(one => one with { Mounts = [.. one.Mounts.Select(Isolated)] })
+            Template = original.Template.MapContainers(item => item with { Mounts = [.. item.Mounts.Select(Isolated)] })
                 with { Networks = [new() { Network = NodeNetworks.None }], Placement = null, Restart = null },
         };
         return Revisions.First(state.In(run.Namespace), new Service

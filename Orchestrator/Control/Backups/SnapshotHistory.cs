@@ -6,8 +6,8 @@ namespace Orchestrator.Control.Backups;
 internal sealed record VolumeSnapshots(string Volume, BackupRepository Repository, ResticResult Result);
 
 /// <summary>
-/// Judges the snapshots of volumes that were saved together. A set is the snapshots of one stop, and a partner is
-/// another volume in a snapshot's set. Restore and retention share this definition of a good snapshot. Pure.
+/// Classifies the snapshots of volumes that were saved together. A set is the snapshots of one stop of the tasks, and
+/// a partner is another volume in it. Restore and retention share this definition of a good snapshot. Pure.
 /// </summary>
 internal sealed class SnapshotHistory
 {
@@ -59,7 +59,7 @@ internal sealed class SnapshotHistory
             return "was taken just before a restore";
         if (_lineages[volume].IsReplaced(snapshot))
             return $"was taken after volume {volume} was replaced";
-        // Without any snapshot, the partner's repository is unknown or unreadable, which says nothing about one set.
+        // A partner without any snapshot has an unknown or unreadable repository, which is no evidence about a set.
         foreach (var partner in SnapshotNames.PartnersOf(snapshot).Where(name => !SnapshotsOf(name).IsEmpty))
         {
             if (Match(snapshot, partner) is not { } match)
@@ -72,7 +72,7 @@ internal sealed class SnapshotHistory
             : null;
     }
 
-    /// <summary>It is complete, and only a user knows whether its data supersedes the earlier data.</summary>
+    /// <summary>The set is complete but flawed: only a user knows whether it supersedes the earlier data.</summary>
     public bool IsSuspect(string volume, ResticSnapshot snapshot)
     {
         if (_failed.Contains(snapshot.Id) || SnapshotNames.IsUndo(snapshot))

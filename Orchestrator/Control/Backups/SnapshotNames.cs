@@ -1,6 +1,8 @@
 namespace Orchestrator.Control.Backups;
 
-/// <summary>The host names, tags and file names of snapshots. Users rely on them with plain restic: never change one.
+/// <summary>
+/// The host names, tags and file names of snapshots. Users rely on them with plain restic: never change one. A lineage
+/// is the ID of a volume's data. A set is the snapshots of one stop of the tasks, and partners are its other volumes.
 /// </summary>
 internal static class SnapshotNames
 {
@@ -9,7 +11,7 @@ internal static class SnapshotNames
     public const string Dump = "dump";
     public const string Cluster = "cluster";
 
-    /// <summary>Of the pushed images that the cluster state needs.</summary>
+    /// <summary>The restic host of the pushed images that the cluster state needs.</summary>
     public const string ImageHost = "swarmnet-images";
 
     private const string KindPrefix = "kind=";
@@ -39,11 +41,10 @@ internal static class SnapshotNames
     /// <returns>the identity of the cluster that took the snapshot</returns>
     public static string? OwnerOf(ResticSnapshot snapshot) => ValuesOf(snapshot, ClusterPrefix).FirstOrDefault();
 
-    /// <summary>Of a pushed image's snapshot, and of the cluster snapshots that need the image.</summary>
+    /// <summary>Tags a pushed image's snapshot, and the cluster snapshots that need the image.</summary>
     public static string ImageTag(string image) => ImagePrefix + image.Split(':')[^1];
 
-    /// <summary>Of the data that a dump is about to overwrite. It counts as replaced, so it is never a default.
-    /// </summary>
+    /// <summary>Tags the data that a dump will overwrite. It counts as replaced, so it is never a default.</summary>
     public static ImmutableArray<string> UndoTagsOf(Cluster cluster, Volume copy) =>
         [.. OwnerTags(cluster), KindPrefix + Dump, LineagePrefix + copy.Id, ReplacesPrefix + copy.Lineage, UndoTag];
 
@@ -102,7 +103,7 @@ internal static class SnapshotNames
     public static string KindOf(ResticSnapshot snapshot) =>
         Array.Find([Stop, Live, Dump, Cluster], kind => snapshot.Tags.Contains(KindPrefix + kind)) ?? "";
 
-    /// <summary>Everyone with the repository's password can write tags, so odd values are ignored.</summary>
+    /// <summary>Any holder of the repository's password can write tags, so malformed values are ignored.</summary>
     private static IEnumerable<string> ValuesOf(ResticSnapshot snapshot, string prefix) => snapshot.Tags
         .Where(tag => tag.StartsWith(prefix, StringComparison.Ordinal)).Select(tag => tag[prefix.Length..])
         .Where(value => value.Length > 0 && value.All(c => char.IsAsciiLetterOrDigit(c) || "_.-/".Contains(c)));

@@ -13,7 +13,7 @@ internal sealed class SnapshotRetention(
 
     private readonly Dictionary<string, HashSet<string>> _kept = new(StringComparer.Ordinal);
 
-    /// <summary>Oldest first. A set stays whole while the policy of any of its volumes keeps it.</summary>
+    /// <summary>Oldest first. Snapshots taken together stay while the policy of any of them keeps its own.</summary>
     public IEnumerable<ResticSnapshot> Expired(string volume) => history.SnapshotsOf(volume).Where(snapshot =>
         history.IsOwn(snapshot) && !KeptBy(volume).Contains(snapshot.Id)
         && !SnapshotNames.PartnersOf(snapshot).Any(partner => IsNeededBy(partner, snapshot)));
@@ -49,16 +49,16 @@ internal sealed class SnapshotRetention(
             return kept;
         var rules = rulesOf(volume) ?? new BackupRetention();
         var all = history.SnapshotsOf(volume).Where(history.IsOwn).Reverse().ToList();
-        // The good snapshots are counted by themselves, so that no other one takes their places.
+        // The good snapshots are counted separately, so that flawed ones cannot displace them.
         var good = all.FindAll(snapshot => history.FlawOf(volume, snapshot) is null);
-        // A replacement may have gained real data before it was replaced in turn.
+        // Keep the newest snapshot of each replacement of the volume, which may have gained real data.
         var undecided = all.TakeWhile(snapshot => snapshot.Id != good.FirstOrDefault()?.Id)
             .Where(SnapshotNames.HasLineage).DistinctBy(SnapshotNames.LineageOf);
-        // Without it, the later empty snapshots would count as emptied again.
+        // Without the snapshot that accepted the empty volume, later empty ones would count as data loss again.
         var acceptance = all.TakeWhile(SnapshotNames.IsEmpty).Where(SnapshotNames.IsAccepted).Take(1);
         var recent = all.Where(snapshot => rules.HasPeriods && now - snapshot.Time < MinAge);
         ResticSnapshot[] snapshots =
             [.. Apply(rules, good), .. Apply(rules, all), .. undecided, .. acceptance, .. recent];
-        return _kept[volume] = [.. snapshots.Select(one => one.Id)];
+        return _kept[volume] = [.. snapshots.Select(item => item.Id)];
     }
 }

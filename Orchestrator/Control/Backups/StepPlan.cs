@@ -20,7 +20,7 @@ internal sealed class StepCall(BackupRepository repository, ResticStreamRequest 
     public ResticResult Result { get; set; } = new();
 }
 
-/// <summary>The restic requests of the step of a run's phase. Pure; one instance for each attempt.</summary>
+/// <summary>The restic requests (the step) of a run's current phase. Pure; one instance for each attempt.</summary>
 internal sealed class StepPlan(StateSnapshot state, BackupRun run)
 {
     /// <summary>For opening a repository and listing its snapshots.</summary>
@@ -44,7 +44,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
     public IReadOnlyList<VolumeSnapshots> Listings => _listings;
 
     /// <summary>The copy that the step reads or fills.</summary>
-    /// <exception cref="BackupRunException">the run no longer holds it</exception>
+    /// <exception cref="BackupRunException">the copy is no longer reserved for the run</exception>
     public Volume Copy => run.Member is not null
         ? new MemberRun(state, run).RequireCopy()
         : HeldCopy(copy => run.Phase == BackupPhase.Restoring ? copy.IsIncomplete : copy.IsActive);
@@ -92,7 +92,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         else if (!run.IsRestore && copy is not null)
             request = EmptiedData.WithCheck(request, _catalog, run, copy, state.Node(copy.NodeId));
         else if (operation == ResticOperation.CopyVolume)
-            request = request with { Source = VolumeReference.To(HeldCopy(one => one.IsActive)) };
+            request = request with { Source = VolumeReference.To(HeldCopy(item => item.IsActive)) };
         else if (run.IsCluster)
             request = request with { Tags = [.. request.Tags, .. ImageTags()] };
         var undo = operation == ResticOperation.RestoreStream && !run.LoadsNewCopy ? UndoCall(copy!) : null;
@@ -130,7 +130,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         .Select(row => row.Value).FirstOrDefault(copy => RunTransitions.IsHeldBy(copy, run) && matches(copy))
         ?? throw BackupRunException.Conflict("the volume was replaced meanwhile");
 
-    /// <summary>In turn, because two concurrent initializations would damage a repository.</summary>
+    /// <summary>Sequential, because two concurrent initializations would damage a repository.</summary>
     private IEnumerable<StepCall> ListMembers(ResticOperation operation)
     {
         foreach (var member in _members)
@@ -140,7 +140,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             yield return call;
             var result = call.Result;
             if (run is { IsRestore: true, Snapshot.Length: > 0 } && result.Error.Length == 0
-                && !result.Snapshots.Any(one => SnapshotNames.IsOf(one, run)))
+                && !result.Snapshots.Any(item => SnapshotNames.IsOf(item, run)))
             {
                 // A listing has only the newest snapshots.
                 var older = new StepCall(call.Repository, call.Request with { Snapshot = run.Snapshot });
@@ -152,7 +152,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         }
     }
 
-    /// <summary>An error stays in the listing: it matters only for the snapshots that have this partner.</summary>
+    /// <summary>Lists the volumes that were saved together with these. An error only stays in the listing.</summary>
     private IEnumerable<StepCall> ListPartners()
     {
         var partners = _listings.SelectMany(listing => listing.Result.Snapshots.Reverse())
@@ -161,7 +161,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         var usual = _catalog.PolicyOf(run.Namespace, _listings[0].Volume)?.Settings.Repository;
         foreach (var partner in partners)
         {
-            // A repository that the request names stands in for the policy's, also for partners that share that.
+            // The request's repository overrides the policy's, also for other volumes with the same repository.
             var own = _catalog.PolicyOf(run.Namespace, partner)?.Settings.Repository;
             var repository = own is null || own.Location == usual?.Location ? run.Settings.Repository : own;
             var call = new StepCall(repository, Request(ResticOperation.List, partner));
@@ -186,10 +186,10 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
             var call = new StepCall(member.Settings.Repository, PruneRequest(member, retention));
             yield return call;
             FailOn(call.Result, member);
-            var removed = history.SnapshotsOf(member.Volume).Where(one => call.Request.Forget.Contains(one.Id));
+            var removed = history.SnapshotsOf(member.Volume).Where(item => call.Request.Forget.Contains(item.Id));
             Result = Result with { Snapshots = Result.Snapshots.AddRange(removed) };
             if (history.SnapshotsOf(member.Volume).Any(
-                one => SnapshotNames.IsOf(one, member) && history.LineageOf(member.Volume).IsEmptied(one)))
+                item => SnapshotNames.IsOf(item, member) && history.LineageOf(member.Volume).IsEmptied(item)))
                 Result = Result with { Warning = EmptiedWarning(member) };
         }
     }
@@ -204,10 +204,10 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         var request =
             Request(ResticOperation.Prune, member.Volume) with { Tags = SnapshotNames.OwnerTags(state.Cluster!) };
         // A node whose clock is behind does not date the new snapshot as the newest.
-        var expired = retention.Expired(member.Volume).Where(one => !SnapshotNames.IsOf(one, member));
+        var expired = retention.Expired(member.Volume).Where(item => !SnapshotNames.IsOf(item, member));
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
-            return request with { Forget = [.. expired.Take(MaxForgotten).Select(one => one.Id)] };
+            return request with { Forget = [.. expired.Take(MaxForgotten).Select(item => item.Id)] };
         // An older agent only runs restic's own retention, which knows no sets, lineages or minimum age.
         if (expired.Any())
             Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };

@@ -15,7 +15,7 @@ internal static class CertificateSources
     public static AcmeSettings SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Acme).GetValueOrDefault(AcmeSettings.OnlyKey) ?? AcmeSettings.Default;
 
-    /// <param name="space">as stored</param>
+    /// <param name="space">the namespace in its stored form</param>
     /// <returns>why the host must not be sent to the directory, or null</returns>
     public static string? AcmeRefusal(AcmeSettings settings, string host, string space) =>
         DnsRefusal(settings, host, space) ?? (IsRefusedByCa(settings, host)
@@ -27,7 +27,7 @@ internal static class CertificateSources
     /// A namespace that a DNS domain does not allow cannot use HTTP-01 there either: all namespaces share an account,
     /// and the CA reuses its validations.
     /// </summary>
-    /// <param name="space">as stored</param>
+    /// <param name="space">the namespace in its stored form</param>
     /// <returns>why the namespace may neither order nor serve an ACME certificate for the host, or null</returns>
     public static string? DnsRefusal(AcmeSettings settings, string host, string space)
     {
@@ -40,7 +40,7 @@ internal static class CertificateSources
             + "or provide a certificate with --domain-certificate SECRET";
     }
 
-    /// <summary>The hosts of all namespaces that other DNS domains would leave without their certificate.</summary>
+    /// <summary>The hosts of all namespaces that would lose their certificate under the new DNS domains.</summary>
     public static IEnumerable<(Service Service, string Host)> RefusedBy(StateSnapshot state, AcmeSettings next) =>
         from service in state.Unscoped.Services.Values
         from host in HostsOf(service.Spec)

@@ -17,8 +17,8 @@ internal sealed record PemBundle(ImmutableArray<PemCertificate> Certificates, Im
     /// <summary>Why the file is unusable, as a predicate: "is not PEM". The bundle is then empty.</summary>
     public string? Problem { get; private init; }
 
-    public static PemBundle Of(Secret secret) => Parsed.GetValue(secret, static one => one.Driver is null
-        ? Parse(one.Data.Span)
+    public static PemBundle Of(Secret secret) => Parsed.GetValue(secret, static item => item.Driver is null
+        ? Parse(item.Data.Span)
         : Invalid("has a driver, which provides values only to tasks: use a secret with stored data"));
 
     public static PemBundle Parse(ReadOnlySpan<byte> data)
@@ -158,7 +158,7 @@ internal sealed record PemCertificate
     public IssuedCertificate ToIssued(CertificateSource source, IEnumerable<PemCertificate> rest, string key) => new()
     {
         Source = source,
-        Chain = string.Concat(rest.Prepend(this).Select(one => one.Pem + "\n")),
+        Chain = string.Concat(rest.Prepend(this).Select(item => item.Pem + "\n")),
         PrivateKey = key,
         Issuer = IssuerName,
         Serial = Serial,

@@ -4,8 +4,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Certificates;
 
 /// <summary>
-/// What nodes receive. The leader copies certificates of every source into <see cref="StoredKinds.Certificates"/>, so
-/// the result depends only on the service and on the rows of its hosts. Pure.
+/// The certificates that nodes receive. The leader copies those of every source into
+/// <see cref="StoredKinds.Certificates"/>, so the result depends only on the service and its hosts' rows. Pure.
 /// </summary>
 internal static class ServedCertificates
 {

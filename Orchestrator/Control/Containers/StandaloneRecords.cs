@@ -14,7 +14,7 @@ internal static class StandaloneRecords
     public static readonly TimeSpan ReservationLifetime = TimeSpan.FromMinutes(2);
 
     /// <param name="state">read before the listing, so that it has no container that the listing could miss</param>
-    /// <returns>independent changes: the log refuses those whose record is newer</returns>
+    /// <returns>independent changes: the Raft log rejects those whose record is newer</returns>
     public static IEnumerable<Change> Decide(
         StateSnapshot state, NodeId node, IReadOnlyList<ObservedContainer> listed, DateTimeOffset now)
     {
@@ -31,15 +31,15 @@ internal static class StandaloneRecords
             }
             var nameOwner = state.Named(StoredKinds.Standalones, container.Name)?.Id ?? stored.Id;
             var hasSamePorts = container.BoundPorts.SequenceEqual(stored.BoundPorts);
-            var seen = stored with
+            var observed = stored with
             {
                 ContainerId = container.Id,
                 Name = nameOwner == stored.Id ? container.Name : "",
                 IsActive = container.IsActive,
                 BoundPorts = hasSamePorts ? stored.BoundPorts : container.BoundPorts,
             };
-            if (seen != stored)
-                yield return Change.Update(seen with { Meta = stored.Meta.Touched(now) });
+            if (observed != stored)
+                yield return Change.Update(observed with { Meta = stored.Meta.Touched(now) });
         }
     }
 }

@@ -34,28 +34,28 @@ internal static class AccessRules
 
     private static ServiceSpec Merge(ServiceSpec spec, ServiceSpec earlier, ServiceOption option, bool prefersEarlier)
     {
-        var own = RouteOptions.Scoped.Of(spec);
-        var items = own.Concat(RouteOptions.Scoped.Of(earlier)).Where(item => item.Option == option).ToList();
-        // Wider scopes come first, so that a narrower one needs an item only if it differs.
-        var wanted = (
+        var scoped = RouteOptions.Scoped.Of(spec);
+        var items = scoped.Concat(RouteOptions.Scoped.Of(earlier)).Where(item => item.Option == option).ToList();
+        // Compute the desired value per host and path. Wider scopes come first; a narrower one is set if it differs.
+        var desired = (
             from path in items.Select(item => item.Path).Prepend("").Distinct().OrderBy(path => path.Length)
             from host in items.Select(item => item.Host).Prepend("").Distinct()
             let old = TextAt(earlier, host, path)
             let current = TextAt(spec, host, path)
             select (Host: host, Path: path, Text: prefersEarlier ? old ?? current : current ?? old)).ToList();
-        if (wanted.TrueForAll(scope => scope.Text == TextAt(spec, scope.Host, scope.Path)))
+        if (desired.TrueForAll(scope => scope.Text == TextAt(spec, scope.Host, scope.Path)))
             return spec;
         var labels = spec.Labels.Remove(option.Label);
         var merged = ScopedOptions.WithItems(
-            spec with { Labels = wanted[0].Text is { } text ? labels.Add(option.Label, text) : labels },
-            own.Where(item => item.Option != option));
-        foreach (var (host, path, value) in wanted.Skip(1))
+            spec with { Labels = desired[0].Text is { } text ? labels.Add(option.Label, text) : labels },
+            scoped.Where(item => item.Option != option));
+        foreach (var (host, path, value) in desired.Skip(1))
             if (value != TextAt(merged, host, path))
                 merged = ScopedOptions.WithItems(
                     merged, RouteOptions.Scoped.Of(merged).Add(new(host, path, option, value?.Replace('\n', ','))));
         return merged;
 
-        string? TextAt(ServiceSpec of, string host, string path) =>
-            ScopedOptions.LabelsAt(of, host, path).GetValueOrDefault(option.Label);
+        string? TextAt(ServiceSpec source, string host, string path) =>
+            ScopedOptions.LabelsAt(source, host, path).GetValueOrDefault(option.Label);
     }
 }

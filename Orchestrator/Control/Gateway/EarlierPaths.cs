@@ -3,13 +3,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>A version may change its paths together with its program, so older tasks need the earlier ones. Pure.
-/// </summary>
+/// <summary>Keeps the earlier route paths for old tasks, since an update may change paths and program. Pure.</summary>
 internal static class EarlierPaths
 {
     /// <summary>
     /// Adds the routes that the current version has dropped. One that a later change has removed stays removed, as does
-    /// a host: another namespace may claim it.
+    /// a host, which another namespace may take.
     /// </summary>
     /// <param name="spec">derived from that of the service</param>
     public static ServiceSpec WithRoutes(StateSnapshot state, Service service, ServiceSpec spec, ServiceSpec earlier)
@@ -22,7 +21,7 @@ internal static class EarlierPaths
                 && RouteIndex.Of(state).OwnerOf(route.Host, route.Path) is null).ToList();
         return dropped.Count == 0 ? spec : RouteTakeovers.WithRoutes(spec, routes.Concat(dropped.Select(WithNewPort)));
 
-        // A route has the port of the newest tasks. The older ones get their own by the route's name.
+        // A route has the port of the newest tasks. The ports of older tasks are looked up by the route's name.
         HttpRoute WithNewPort(HttpRoute route) => route with
         {
             Port = TargetPorts.Counterpart(route, GatewayOptions.Domains.Of(earlier), GatewayOptions.Domains.Of(spec))

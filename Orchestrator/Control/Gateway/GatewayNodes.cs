@@ -13,7 +13,7 @@ internal static class GatewayNodes
     public static bool IsSupportedBy(this GatewayPlacement gateway, Node node) =>
         gateway.IsDefault || node.Description.Abilities.HasFlag(AgentAbilities.DataSafety);
 
-    /// <summary>Whether a task or a standalone container has the TCP port on that node. It then keeps it.</summary>
+    /// <summary>Whether a task or a standalone container publishes the TCP port on that node. It keeps it.</summary>
     public static bool IsPublished(StateSnapshot state, Node node, uint port) =>
         !state.Unscoped.UsageOf(node.Id).IsFree(new HostPort(PortProtocol.Tcp, port));
 

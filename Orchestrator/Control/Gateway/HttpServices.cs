@@ -33,7 +33,7 @@ internal static class HttpServices
             Gateway = needsScopes ? GatewayPolicy.Closed : PolicyOf(state, service, spec),
             Scopes = needsScopes ? ScopesOf(state, service) : [],
             Pages =
-                [.. DomainPages.Of(state, spec).Select(one => new GatewayPage { Config = one.Name, Html = one.Data })],
+                [.. DomainPages.Of(state, spec).Select(c => new GatewayPage { Config = c.Name, Html = c.Data })],
             IsAuthServer = isAuthServer,
             Split = CanarySplit.Of(state, service),
             LogsRequests = HttpOptions.AccessLog.Of(spec),
@@ -83,7 +83,7 @@ internal static class HttpServices
         RedirectsToHttps = GatewayOptions.HttpsRedirect.Of(spec),
         StripsPrefix = GatewayOptions.StripPrefix.Of(spec),
         ResponseHeaders = GatewayOptions.Headers.Of(spec),
-        // An invalid restriction, stored by a version that did not know the label, admits nobody.
+        // An invalid restriction, stored by a version that did not know the label, denies all requests.
         BasicAuth = GatewayOptions.BasicAuth.IsSet(spec)
             ? SecretText(state, service.Namespace, GatewayOptions.BasicAuth.Of(spec)) ?? ""
             : null,

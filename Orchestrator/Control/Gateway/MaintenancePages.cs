@@ -2,7 +2,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Keeps a maintenance page that was set by hand through deployments and their rollbacks. Pure.</summary>
+/// <summary>Keeps a manually set maintenance page through deployments and their rollbacks. Pure.</summary>
 internal static class MaintenancePages
 {
     /// <summary>The scopes with a page; empty text for the whole service.</summary>
@@ -25,10 +25,10 @@ internal static class MaintenancePages
         var option = RouteOptions.MaintenancePage;
         if (old.ManualMaintenance.Contains("") && !option.IsSet(spec) && option.TextIn(old.Spec) is { } page)
             spec = spec with { Labels = spec.Labels.SetItem(option.Label, page) };
-        var own = RouteOptions.Scoped.Of(spec);
+        var items = RouteOptions.Scoped.Of(spec);
         var missing = RouteOptions.Scoped.Of(old.Spec).Where(item => IsManual(old, item)
-            && !own.Any(other => other.Option == option && other.Route == item.Route)).ToList();
-        return missing.Count == 0 ? spec : ScopedOptions.WithItems(spec, [.. own, .. missing]);
+            && !items.Any(other => other.Option == option && other.Route == item.Route)).ToList();
+        return missing.Count == 0 ? spec : ScopedOptions.WithItems(spec, [.. items, .. missing]);
     }
 
     public static ServiceSpec WithoutManual(Service service)

@@ -6,7 +6,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Gateway;
 
 /// <summary>
-/// Finds the services that an update, drain, move or backup interrupts, so that proxies hold their requests. A service
+/// Finds the services that an update, drain, move or backup interrupts, so that proxies queue their requests. A service
 /// that has crashed may not return soon, so its requests fail at once. Pure.
 /// </summary>
 internal static class PlannedOutages
@@ -15,9 +15,9 @@ internal static class PlannedOutages
         task => IsSuspendedOrResumed(task) || (IsStartingSuccessor(task) && IsExpected(state, service, task)));
 
     /// <summary>
-    /// Nothing but the client's timeout ends the wait of a connection, so a successor that fits on no node counts only
-    /// in an update, where it may need its predecessor's resources and has a deadline.
-    /// Clients of a service from before version 0.4 may rely on a refusal.
+    /// Whether TCP connections wait too. Only the client's timeout ends that wait, so a successor that fits on no node
+    /// counts only in an update, where it may need its predecessor's resources and has a deadline. Clients of a
+    /// service from before version 0.4 may rely on a refused connection.
     /// </summary>
     public static bool HoldsConnections(StateSnapshot state, Service service) => service.Spec.HasAutomaticOrder
         && state.TasksOf(service.Id).Values.Any(task => IsStartingSuccessor(task)

@@ -24,20 +24,20 @@ internal static class ServedSpecs
 
     /// <summary>
     /// The last spec with the tasks of this revision. A change of options alone applies to running tasks at once.
-    /// A spec without domains says nothing about the routes that its tasks may still serve.
+    /// A spec without domains is skipped, because its tasks may still serve earlier routes.
     /// </summary>
     public static ServiceSpec LastOf(StateSnapshot state, ServiceId service, ulong revision)
     {
-        var own = state.Revision(service, revision)!.Spec;
+        var original = state.Revision(service, revision)!.Spec;
         var specs = state.RevisionsOf(service).Select(other => other.Spec)
-            .Where(other => TemplateIdentity.AreSameVersion(own, other)).ToList();
+            .Where(other => TemplateIdentity.AreSameVersion(original, other)).ToList();
         return specs.FindLast(GatewayOptions.Domains.IsSet) ?? specs[^1];
     }
 
     private static bool ServesCurrentVersion(StateSnapshot state, Service service) => state.TasksOf(service.Id).Values
         .Any(task => task.Revision == service.TemplateRevision && task.Status.Serves);
 
-    /// <summary>Requests that are held during an unfinished update may still reach the version before it.</summary>
+    /// <summary>Requests that are queued during an unfinished update may still reach the version before it.</summary>
     private static IEnumerable<ulong> EarlierRevisions(StateSnapshot state, Service service)
     {
         var tasks = state.TasksOf(service.Id).Values;

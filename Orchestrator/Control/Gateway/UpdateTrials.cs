@@ -5,7 +5,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Chooses the <see cref="Assignment.Trial"/>, which keeps requests from a broken version. Pure.</summary>
+/// <summary>Chooses the <see cref="Assignment.Trial"/>: how long a new task must be ready before it serves.</summary>
 internal static class UpdateTrials
 {
     /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
@@ -26,16 +26,16 @@ internal static class UpdateTrials
             return null;
         var serving = ServingRevisions.GetValue(state.TasksOf(service.Id), static tasks =>
         [
-            .. tasks.Values.Where(one => one is { Status.Serves: true, Desired: <= TaskState.Complete })
-                .Select(one => one.Revision),
+            .. tasks.Values.Where(t => t is { Status.Serves: true, Desired: <= TaskState.Complete })
+                .Select(t => t.Revision),
         ]);
         var isWaived = serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null;
         return isWaived || UsesStandbys(state, service) ? TimeSpan.Zero : LengthOf(service);
     }
 
     /// <summary>
-    /// The leader holds a <see cref="Services.StandbyTrial"/> instead. A leader before version 0.5 would stop the old
-    /// tasks at once.
+    /// The leader runs a <see cref="Services.StandbyTrial"/> instead, which keeps the old tasks as standbys. A leader
+    /// before version 0.5 would stop them at once.
     /// </summary>
     public static bool UsesStandbys(StateSnapshot state, Service service) =>
         AppliesTo(service, service.TemplateRevision) && state.Level >= Formats.Version05

@@ -99,7 +99,7 @@ internal static class ImageCatalog
 
     /// <summary>
     /// The latest pushes of the tags that services run in some pushed version. Removing one would make the next
-    /// deployment resolve its tag in a registry, where the name may belong to somebody else.
+    /// deployment resolve its tag in a registry, where the name may belong to a third party.
     /// </summary>
     public static ImmutableArray<string> AwaitingDeployment(StateSnapshot state)
     {

@@ -6,7 +6,7 @@ using Orchestrator.Core.Images;
 namespace Orchestrator.Control.Images;
 
 /// <summary>The nodes that may supply a <see cref="PeerImage"/>. Pure.</summary>
-/// <param name="Reason">to report if there are none</param>
+/// <param name="Reason">the message to report if there are none</param>
 internal sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
 {
     public static PeerSources For(StateSnapshot state, Node target, Service service, string image, DateTimeOffset now)
@@ -15,7 +15,7 @@ internal sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             && !IsMovingTo(state, target, service, now))
             return new([], "no task of this node needs a copy");
         // A node keeps the image after its task has ended, as in a drain.
-        var holders = state.TasksOf(service.Id).Values
+        var sources = state.TasksOf(service.Id).Values
             .Where(FormerNodes.HasHadImage)
             .Where(task => task.NodeId is not null && Uses(task))
             .Select(task => task.NodeId!.Value)
@@ -26,11 +26,11 @@ internal sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             .Where(node => node.IsReady && ImageCatalog.PeerSkipReason(node) is null
                 && node.Description.Platform == target.Description.Platform)
             .ToList();
-        if (holders.Count == 0 || !HasHostAccess(state, service))
-            return new(holders, "no other node of this service can supply it");
+        if (sources.Count == 0 || !HasHostAccess(state, service))
+            return new(sources, "no other node of this service can supply it");
         // A worker could send any content, and so become root on the target.
         return new(
-            holders.FindAll(node => node.Spec.Role == NodeRole.Manager),
+            sources.FindAll(node => node.Spec.Role == NodeRole.Manager),
             "only workers have it, and a service with host access takes copies only from managers");
 
         bool Uses(ServiceTask task) =>
@@ -44,14 +44,14 @@ internal sealed record PeerSources(IReadOnlyList<Node> Nodes, string Reason)
             .Any(moved => moved.Id == service.Id);
 
     private static bool HasHostAccess(StateSnapshot state, Service service) =>
-        ServiceReach.Closure(service, one => ServiceReach.Sources(state, one))
-            .SelectMany(one => ServiceReach.SpecsInUse(state, one))
+        ServiceReach.Closure(service, item => ServiceReach.Sources(state, item))
+            .SelectMany(item => ServiceReach.SpecsInUse(state, item))
             .Any(spec => HasHostAccess(state, spec));
 
     /// <summary>Ports, log drivers and remote volumes need host permissions, but give the image no access.</summary>
     private static bool HasHostAccess(StateSnapshot state, ServiceSpec spec)
     {
-        var template = spec.Template.MapContainers(one => one with { Mounts = one.Mounts.RemoveAll(IsRemote) });
+        var template = spec.Template.MapContainers(item => item with { Mounts = item.Mounts.RemoveAll(IsRemote) });
         return HostNeeds.Of(spec with { Template = template with { LogDriver = null } }, state, apiPort: null)
             .Any(need => need.Kind != "host-port");
     }

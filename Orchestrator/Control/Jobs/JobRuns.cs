@@ -58,7 +58,7 @@ internal static class JobRuns
 
     /// <summary>Ignores probes and versions of secrets and configs: they are no reason to rerun a job.</summary>
     private static bool HaveSameWork(ServiceSpec old, ServiceSpec spec) =>
-        TemplateIdentity.RunAlike(Comparable(old), Comparable(spec));
+        TemplateIdentity.AreEquivalent(Comparable(old), Comparable(spec));
 
     private static ServiceSpec Comparable(ServiceSpec spec) => FileVersions.Without(
         spec with { Labels = spec.Labels.RemoveRange(spec.Labels.Keys.Where(ProbeOptions.IsProbeLabel)) });
@@ -161,7 +161,7 @@ internal static class JobRuns
         var done = plan.Done.Count(slot => slot.Run == run.Number);
         var lost = failed.Count(task => Restarts.IsLast(plan.State, task));
         var isFinished = service.Spec.Mode.Kind == ModeKind.GlobalJob
-            ? Coverage.IsThrough(plan, service.Id, run)
+            ? Coverage.HasRunFinished(plan, service.Id, run)
             : (ulong)(done + lost) >= service.Spec.Mode.TotalCompletions;
         if (!isFinished)
         {

@@ -31,7 +31,7 @@ public sealed class JobSchedule
 
     /// <summary>Gives a new or changed schedule crontab semantics; an unchanged one keeps its semantics.</summary>
     /// <param name="stored">null for a new service</param>
-    public static ServiceSpec WithMeaning(ServiceSpec spec, ServiceSpec? stored)
+    public static ServiceSpec WithCronSemantics(ServiceSpec spec, ServiceSpec? stored)
     {
         var fields = Fields(spec);
         return spec with

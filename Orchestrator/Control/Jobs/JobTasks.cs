@@ -14,7 +14,7 @@ internal static class JobTasks
                 StopIfObsolete(plan, service, run, task);
             else
                 plan.TryStop(task, StopCause.RunEnded, TaskState.Remove);
-        Scaling.KeepOneInEach(plan, progress);
+        Scaling.StopDuplicates(plan, progress);
         foreach (var run in job.Runs.Where(run => IsActive(service, run)))
             if (service.Spec.Mode.Kind == ModeKind.GlobalJob)
                 Coverage.Apply(plan, service.Id, run.Number, run.Template);
@@ -34,7 +34,7 @@ internal static class JobTasks
             return;
         if (plan.Done.Contains(task.Place))
         {
-            plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has done the work after all
+            plan.TryStop(task, StopCause.RunEnded, TaskState.Remove); // its predecessor has completed the slot
             return;
         }
         if (!IsActive(service, run))
@@ -56,9 +56,9 @@ internal static class JobTasks
         var own = plan.Wanted.Where(task => task.Run == run.Number).ToArray();
         var slots = own.Select(task => task.Slot)
             .Concat(plan.Done.Where(done => done.Run == run.Number).Select(done => done.Number)).ToHashSet();
-        var room = (int)Math.Min(mode.AtOnce, Scaling.MostAtOnce) - own.Count(task => !task.Status.State.IsTerminal());
+        var left = (int)Math.Min(mode.AtOnce, Scaling.MostAtOnce) - own.Count(task => !task.Status.State.IsTerminal());
         var free = Enumerable.Range(1, (int)Math.Min(mode.TotalCompletions, int.MaxValue))
-            .Where(slot => !slots.Contains(slot)).Take(room);
+            .Where(slot => !slots.Contains(slot)).Take(left);
         Replacement.Fill(plan, free.Select(slot => new TaskSlot(run.Number, slot, null)), run.Template);
     }
 }

@@ -25,12 +25,12 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
     ];
 
     /// <summary>The fields of templates that differ for each task.</summary>
-    private static readonly string[] OwnFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];
+    private static readonly string[] PerTaskFields = [".Node.", ".Task.ID", ".Task.Name", ".Task.IP"];
 
     /// <summary>Other writers of its data wait while this job has a task.</summary>
     public bool IsExclusive => Spec.Labels.ContainsKey(OneOffLabels.Exclusive);
 
-    /// <param name="model">the task whose slot and node count; null if the service has none</param>
+    /// <param name="model">the task whose slot and node are used; null if the service has none</param>
     public static OneOffPlan For(
         StateSnapshot state, Service source, ServiceTask? model, string name, NodeId manager, DateTimeOffset now)
     {
@@ -44,7 +44,7 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             {
                 Container = ContainerOf(source, model), LogDriver = template.LogDriver,
                 Restart = new() { Condition = RestartCondition.None },
-                // The node may have no room for a second reservation.
+                // The node may lack the capacity for a second reservation.
                 Resources = new() { Limits = template.Resources?.Limits },
                 Networks = [.. template.Networks.Select(network => network with { Aliases = [] })],
                 Placement = PlacementOf(state, source, model),
@@ -69,16 +69,16 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             where IsUp(task, now)
             select (Mount: mount, Writer: state.SpecOf(task))).ToList();
         if (shared.Count == 0)
-            return Alone(spec, source.Spec, TargetsOf(data));
-        var guarded = shared.FindAll(one => DatabaseImages.IsDatabase(spec.Template.Container)
-            || DatabaseImages.IsDatabase(one.Writer.Template.Container) || ServiceOptions.Exclusive.Of(one.Writer));
+            return AsSoleWriter(spec, source.Spec, TargetsOf(data));
+        var guarded = shared.FindAll(use => DatabaseImages.IsDatabase(spec.Template.Container)
+            || DatabaseImages.IsDatabase(use.Writer.Template.Container) || ServiceOptions.Exclusive.Of(use.Writer));
         if (guarded is not [var (_, writer), ..])
-            return new(spec, $"this command can write to {TargetsOf(shared.Select(one => one.Mount))} at the same time "
-                + $"as service {string.Join(", ", shared.Select(one => one.Writer.Name).Distinct())}");
-        var readOnly = shared.ConvertAll(one => one.Mount);
+            return new(spec, $"this command can write to {TargetsOf(shared.Select(use => use.Mount))} at the same time "
+                + $"as service {string.Join(", ", shared.Select(use => use.Writer.Name).Distinct())}");
+        var readOnly = shared.ConvertAll(use => use.Mount);
         var template = spec.Template.MapContainers(container => container with
         {
-            Mounts = [.. container.Mounts.Select(one => readOnly.Contains(one) ? one with { ReadOnly = true } : one)],
+            Mounts = [.. container.Mounts.Select(use => readOnly.Contains(use) ? use with { ReadOnly = true } : use)],
         });
         var fix = writer.Mode.IsJob
             ? "wait for it to end"
@@ -89,7 +89,7 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             + $"To write there, {fix}");
     }
 
-    private static OneOffPlan Alone(ServiceSpec spec, ServiceSpec source, string targets)
+    private static OneOffPlan AsSoleWriter(ServiceSpec spec, ServiceSpec source, string targets)
     {
         var isHeld = !source.Mode.IsJob && WritableMounts.NeedSingleWriter(source.Template, source.Update?.Order);
         return new(spec with { Labels = spec.Labels.Add(OneOffLabels.Exclusive, "true") }, isHeld
@@ -117,7 +117,7 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
             : labels;
     }
 
-    /// <summary>A host name is also a DNS name, and a proxy such as Traefik routes by labels.</summary>
+    /// <summary>Drops the host name, which is a DNS name, and the labels, by which Traefik would route.</summary>
     private static ContainerSpec ContainerOf(Service source, ServiceTask? model)
     {
         var context = new TemplateContext
@@ -134,10 +134,10 @@ internal sealed record OneOffPlan(ServiceSpec Spec, string? Warning)
         return ContainerTemplates.Map(container, text => Expand(text, context));
     }
 
-    /// <summary>The job has another name and slot, which would select other volumes.</summary>
+    /// <summary>Expands templates now, because the job's own name and slot would select other volumes.</summary>
     private static string Expand(string text, TemplateContext context)
     {
-        if (Array.Exists(OwnFields, field => text.Contains(field, StringComparison.Ordinal)))
+        if (Array.Exists(PerTaskFields, field => text.Contains(field, StringComparison.Ordinal)))
             return text;
         var expanded = TemplateExpander.Expand(text, context);
         return ContainerTemplates.HasAction(expanded) ? text : expanded;

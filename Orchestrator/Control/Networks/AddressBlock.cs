@@ -17,17 +17,17 @@ internal readonly record struct AddressBlock(UInt128 First, int Prefix, bool IsI
     private int Length => IsIpv6 ? 128 : 32;
 
     /// <param name="text"><c>10.0.1.0/24</c></param>
-    /// <param name="hasMore">true if host bits were set; they are cleared in the block</param>
-    public static bool TryParse(string text, out AddressBlock block, out bool hasMore)
+    /// <param name="hasHostBits">true if host bits were set; they are cleared in the block</param>
+    public static bool TryParse(string text, out AddressBlock block, out bool hasHostBits)
     {
-        (block, hasMore) = (default, false);
+        (block, hasHostBits) = (default, false);
         if (text.Split('/') is not [var start, var length]
             || !TryParseAddress(start, out var address, out var isIpv6)
             || !int.TryParse(length, NumberStyles.None, CultureInfo.InvariantCulture, out var prefix)
             || prefix > (isIpv6 ? 128 : 32))
             return false;
         block = Of(address, prefix, isIpv6);
-        hasMore = block.First != address;
+        hasHostBits = block.First != address;
         return true;
     }
 

@@ -10,7 +10,7 @@ namespace Orchestrator.Control.Networks;
 public static class FreeAddress
 {
     /// <param name="owner">the owner's ID, whose hash is the start of the search</param>
-    /// <param name="taken">an address that the same transaction claims</param>
+    /// <param name="taken">an address that the same transaction allocates</param>
     public static bool TryFind(
         StateSnapshot state, SwarmNetwork network, string owner, [NotNullWhen(true)] out NetworkAddress? address,
         NetworkAddress? taken = null)
@@ -29,10 +29,10 @@ public static class FreeAddress
         address = found;
         return true;
 
-        UInt128? FirstFree(AddressSpace among, UInt128 next)
+        UInt128? FirstFree(AddressSpace pool, UInt128 next)
         {
-            for (var left = among.Count; left > 0; left--, next = among.After(next))
-                if (IsFree(among.TextOf(next)))
+            for (var left = pool.Count; left > 0; left--, next = pool.After(next))
+                if (IsFree(pool.TextOf(next)))
                     return next;
             return null;
         }

@@ -9,15 +9,15 @@ public sealed record IngressNetwork(SwarmNetwork Network, Cluster Cluster)
     public const string Name = "ingress";
 
     /// <param name="state">the state without the network; empty during cluster creation</param>
-    /// <param name="founder">the first node, which is not in the state yet</param>
+    /// <param name="firstNode">the first node, which is not in the state yet</param>
     public static IngressNetwork New(
-        StateSnapshot state, Cluster cluster, NetworkId id, DateTimeOffset now, Node? founder = null)
+        StateSnapshot state, Cluster cluster, NetworkId id, DateTimeOffset now, Node? firstNode = null)
     {
         var wanted = new SwarmNetwork
         {
             Id = id, Meta = ObjectMeta.New(now), Spec = new NetworkSpec { Name = Name, Ingress = true },
         };
-        IEnumerable<Node> nodes = founder is null ? state.Nodes.Values : [founder];
+        IEnumerable<Node> nodes = firstNode is null ? state.Nodes.Values : [firstNode];
         var isAllocated = Subnets.TryAllocate(state, cluster, nodes, wanted, out var network, out var problem);
         Invariant.Require(isAllocated, $"validated pools have space for the first network, but {problem}");
         return new IngressNetwork(network!, cluster with { LastNetwork = network!.Number });

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Networks;
 /// <summary>Grows networks before they run out of addresses.</summary>
 public sealed class NetworkController : IController
 {
-    /// <summary>Counting addresses walks all claims, so a burst of changes is looked at only this often.</summary>
+    /// <summary>Counting addresses scans all allocations, so a burst of changes is checked only this often.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     private DateTimeOffset _countedAt;
@@ -18,9 +18,9 @@ public sealed class NetworkController : IController
     /// <summary>One key for all networks: they take their subnets from the same pools.</summary>
     public IEnumerable<string> KeysOf(StateChange change, StateSnapshot before)
     {
-        var now = change.Snapshot;
-        return ReferenceEquals(now.Claims, before.Claims) && ReferenceEquals(now.Networks, before.Networks)
-            && ReferenceEquals(now.Nodes, before.Nodes) && now.Level == before.Level ? [] : [Name];
+        var after = change.Snapshot;
+        return ReferenceEquals(after.Claims, before.Claims) && ReferenceEquals(after.Networks, before.Networks)
+            && ReferenceEquals(after.Nodes, before.Nodes) && after.Level == before.Level ? [] : [Name];
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)

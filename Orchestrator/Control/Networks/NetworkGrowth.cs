@@ -11,13 +11,13 @@ public static class NetworkGrowth
     /// <summary>Doubles those of the networks that are short of addresses and can grow.</summary>
     public static ImmutableArray<Change> Of(StateSnapshot state, IEnumerable<SwarmNetwork> networks)
     {
-        var crowded = networks.Where(network => IsAutomatic(network) && IsCrowded(state, network)).ToArray();
-        if (crowded.Length == 0 || !IsSupported(state) || state.Cluster is not { } cluster)
+        var nearlyFull = networks.Where(network => IsAutomatic(network) && IsNearlyFull(state, network)).ToArray();
+        if (nearlyFull.Length == 0 || !IsSupported(state) || state.Cluster is not { } cluster)
             return [];
         var free = new FreeSubnets(state, cluster.Spec, state.Nodes.Values);
         ImmutableArray<Change> changes =
         [
-            .. from network in crowded
+            .. from network in nearlyFull
                let subnet = free.Take(31 - (int)UInt128.Log2(AddressSpace.Of(network).Count))
                where subnet is not null
                select Change.Update(network with { ExtraSubnets = network.ExtraSubnets.Add($"{subnet}") }),
@@ -27,7 +27,7 @@ public static class NetworkGrowth
         return changes.IsEmpty ? [] : changes.Add(Change.Update(cluster));
     }
 
-    /// <summary>For the user of a network that has no address left.</summary>
+    /// <summary>Advice for a network that has no address left.</summary>
     public static string RemedyFor(StateSnapshot state, SwarmNetwork network) =>
         !IsAutomatic(network) ? "use a network with a larger --subnet, or one without --subnet, which grows"
         : !IsSupported(state) ? "upgrade swarmnet on every node, so that the network can grow"
@@ -49,6 +49,6 @@ public static class NetworkGrowth
     private static bool IsSupported(StateSnapshot state) =>
         state.Level >= Formats.Volumes && !state.Nodes.Values.Any(node => !node.IsDown && IsTooOld(node));
 
-    private static bool IsCrowded(StateSnapshot state, SwarmNetwork network) =>
+    private static bool IsNearlyFull(StateSnapshot state, SwarmNetwork network) =>
         UsedOn(state, network) * 100L >= (long)AddressSpace.Of(network).Count * ThresholdPercent;
 }

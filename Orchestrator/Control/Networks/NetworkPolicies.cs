@@ -78,7 +78,7 @@ internal static class NetworkPolicies
             : [.. removed];
     }
 
-    /// <summary>A sharer's packets have the addresses of the task whose network it shares.</summary>
+    /// <summary>A task that shares another task's network namespace sends from that task's addresses.</summary>
     private static ServiceId NetworkOwner(StateSnapshot state, ServiceRevision caller)
     {
         var (id, spec) = (caller.ServiceId, caller.Spec);

@@ -58,9 +58,9 @@ internal static class PublishedPorts
     private static uint NumberFor(
         StateSnapshot state, ServiceId service, PortConfig port, List<PortConfig> kept, HashSet<PortKey> taken)
     {
-        var former = kept.FindIndex(had => had.Protocol == port.Protocol && had.Target == port.Target
-            && (had.Name == port.Name || !(SlotTargets.IsSlotPort(had.Name) || SlotTargets.IsSlotPort(port.Name)))
-            && !taken.Contains(PortKey.Of(had)));
+        var former = kept.FindIndex(old => old.Protocol == port.Protocol && old.Target == port.Target
+            && (old.Name == port.Name || !(SlotTargets.IsSlotPort(old.Name) || SlotTargets.IsSlotPort(port.Name)))
+            && !taken.Contains(PortKey.Of(old)));
         if (former >= 0)
         {
             var number = kept[former].Published;
@@ -99,10 +99,10 @@ internal static class PublishedPorts
             : null;
     }
 
-    private static PortConflict InUse(Service wanted, PortConfig port, Service by, string how) =>
+    private static PortConflict InUse(Service wanted, PortConfig port, Service by, string usage) =>
         by.Namespace != wanted.Namespace
-            ? new(port, $"port '{port.Published}' is already in use by a service of another namespace as {how}")
-            : new(port, $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {how}",
+            ? new(port, $"port '{port.Published}' is already in use by a service of another namespace as {usage}")
+            : new(port, $"port '{port.Published}' is already in use by service '{by.Spec.Name}' ({by.Id}) as {usage}",
                 by.Spec.Name);
 
     private static Service? OwnerOf(StateSnapshot state, PortConfig port) =>

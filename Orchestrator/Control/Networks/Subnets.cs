@@ -133,9 +133,9 @@ public static class Subnets
     /// <param name="what">the setting's name, for the error message</param>
     private static string? ProblemOfBlock(string what, string text, out AddressBlock block)
     {
-        if (!AddressBlock.TryParse(text, out block, out var hasMore))
+        if (!AddressBlock.TryParse(text, out block, out var hasHostBits))
             return $"invalid {what} {text}: invalid CIDR block notation, expected a block such as 10.1.0.0/24";
-        if (hasMore)
+        if (hasHostBits)
             return $"invalid {what} {text}: it should be {block}";
         var smallest = (block.IsIpv6 ? 128 : 32) - MinHostBits;
         if (block.Prefix > smallest)
@@ -150,13 +150,13 @@ public static class Subnets
     {
         if (pool.Range.Length == 0)
             return null;
-        if (!AddressBlock.TryParse(pool.Range, out var range, out var hasMore))
+        if (!AddressBlock.TryParse(pool.Range, out var range, out var hasHostBits))
             return $"invalid ip-range {pool.Range}: invalid CIDR block notation, expected a block such as 10.1.0.0/25";
         if (range.IsIpv6 != subnet.IsIpv6)
             return $"invalid ip-range {pool.Range}: parent subnet is an {subnet.Family} block";
         if (range.Prefix < subnet.Prefix)
             return $"invalid ip-range {pool.Range}: CIDR block is bigger than its parent subnet {subnet}";
-        if (hasMore)
+        if (hasHostBits)
             return $"invalid ip-range {pool.Range}: it should be {range}";
         if (!subnet.Contains(range))
             return $"invalid ip-range {pool.Range}: parent subnet {subnet} doesn't contain ip-range";

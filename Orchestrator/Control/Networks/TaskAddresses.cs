@@ -18,14 +18,14 @@ public sealed class TaskAddresses
 
     public TaskAddresses(StateSnapshot state) => Begin(state);
 
-    /// <summary>Starts a run. Earlier allocations are either in the state or were not committed.</summary>
+    /// <summary>Starts a scheduling run. Earlier allocations are either in the state or were not committed.</summary>
     public void Begin(StateSnapshot state)
     {
         (_state, _run) = (state, _run + 1);
         if (_networks.Count <= state.Networks.Count)
             return;
-        foreach (var gone in _networks.Keys.Where(id => state.Network(id) is null).ToArray())
-            _networks.Remove(gone);
+        foreach (var removed in _networks.Keys.Where(id => state.Network(id) is null).ToArray())
+            _networks.Remove(removed);
     }
 
     public bool HasFree(SwarmNetwork network)
@@ -80,7 +80,7 @@ public sealed class TaskAddresses
             .MaxBy(task => (task.Meta.CreatedAt, AddressBlock.ParseAddress(OnNetwork(task)!.Address)));
         return newest is null ? null : OnNetwork(newest);
 
-        NetworkAddress? OnNetwork(ServiceTask task) => task.Addresses.FirstOrDefault(has => has.Network == network);
+        NetworkAddress? OnNetwork(ServiceTask task) => task.Addresses.FirstOrDefault(ip => ip.Network == network);
     }
 
     /// <param name="First">IPv4</param>

@@ -19,15 +19,15 @@ public sealed class MemoryEvictionController : IController
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
         var state = context.State;
-        Node[] pressed = IsEnabled(state)
+        Node[] pressured = IsEnabled(state)
             ? [.. state.Nodes.Values.Where(node => !node.IsDown && MemoryPressure.Of(node) is not null)]
             : [];
-        if (pressed.Length == 0)
+        if (pressured.Length == 0)
             return new([], null);
         var wakeAt = context.Now + Interval;
-        if (pressed.Any(node => MemoryVictims.AwaitsEffect(context, node)))
+        if (pressured.Any(node => MemoryVictims.AwaitsEffect(context, node)))
             return new([], wakeAt);
-        var eviction = pressed.Where(node => node.IsReady)
+        var eviction = pressured.Where(node => node.IsReady)
             .OrderByDescending(node => context.Usage.Nodes.GetValueOrDefault(node.Id)?.Report.MemoryShortage)
             .Select(node => MemoryVictims.Choose(context, node) is { } evicted
                 ? Transaction.Of(Change.Require(state.Cluster!), Change.Require(node), Change.Update(evicted))

@@ -11,12 +11,12 @@ internal static class MemoryVictims
     /// <summary>A task that is less far above its reservation is not worth an interruption.</summary>
     internal const long MinExcess = 16 << 20;
 
-    /// <summary>The least time between two evictions, so that the replacement of the first can start.</summary>
+    /// <summary>The minimum time between two evictions, so that the replacement of the first can start.</summary>
     internal static readonly TimeSpan Pause = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// For so long, the replacement of an evicted task protects all tasks of its priority or higher on its node.
-    /// Otherwise a task that fits nowhere would travel from node to node, or displace the others one by one.
+    /// For this long, the replacement of an evicted task protects all tasks of its priority or higher on its node.
+    /// Otherwise a task that fits nowhere would move from node to node, or displace the others one by one.
     /// </summary>
     internal static readonly TimeSpan Cooldown = TimeSpan.FromMinutes(10);
 
@@ -36,13 +36,13 @@ internal static class MemoryVictims
             || report.Tasks.Any(sample => tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task
                 || task.Status.State.IsTerminal() || Occupant.Of(state, task).LeavesSoon(state, context.Now)))
             return null; // the report still counts memory that is being released
-        var floor = tasks.Values.Where(task => IsInCooldown(context, task))
+        var protectedLevel = tasks.Values.Where(task => IsInCooldown(context, task))
             .Min(task => (int?)Priority.Of(state, task).Level);
         var gate = new AvailabilityGate(state, context.Now);
         Victim[] victims =
         [
             .. tasks.Values.Select(task => AsVictim(context, task)).OfType<Victim>()
-                .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= floor))
+                .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= protectedLevel))
                 .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null),
         ];
         // If all of them together cannot end the shortage, its cause is outside the tasks that may be evicted.
@@ -63,7 +63,7 @@ internal static class MemoryVictims
         if (task is not { Desired: <= TaskState.Complete, Eviction: null, Status.State: TaskState.Running }
             || !Dependencies.Of(state.SpecOf(task)).IsEmpty || context.Usage.Of(task) is null)
             return null;
-        ServiceTask[] group = [task, .. SharedTasks.FollowersOf(task, state).Where(SharedTasks.IsStaying)];
+        ServiceTask[] group = [task, .. SharedTasks.AllSharersOf(task, state).Where(SharedTasks.IsStaying)];
         return group.Any(member => member.OnlyNode is not null || LocalData.Has(state, member)) ? null : new Victim(
             task, Occupant.Of(state, task).Level,
             group.Sum(member => (long)(context.Usage.Of(member)?.Rates.Memory ?? 0)),

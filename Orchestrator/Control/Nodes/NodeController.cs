@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Nodes;
 public sealed class NodeController : IController
 {
     /// <summary>Neither a replica that becomes ready nor the end of a restore triggers this controller.</summary>
-    private static readonly TimeSpan GatePoll = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     public string Name => "nodes";
 
@@ -54,10 +54,10 @@ public sealed class NodeController : IController
         var changes = evictions.Concat(Drained(context, node)).DistinctBy(change => change.Key).ToList();
         // Requires the node to be unchanged: a node that has recovered keeps its tasks.
         Change[] conditions =
-            [Change.Require(node), .. gate.Conditions().ExceptBy(changes.Select(one => one.Key), one => one.Key)];
+            [Change.Require(node), .. gate.Conditions().ExceptBy(changes.Select(c => c.Key), c => c.Key)];
         var parts = changes.Chunk(ControllerDecision.MaxPartSize)
             .Select(part => new Transaction { Changes = [.. conditions, .. part] });
-        return new ControllerDecision([.. parts], evictions.Count < unfit.Length ? context.Now + GatePoll : null);
+        return new ControllerDecision([.. parts], evictions.Count < unfit.Length ? context.Now + RetryInterval : null);
     }
 
     /// <summary>

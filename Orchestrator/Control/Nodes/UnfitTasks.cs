@@ -58,7 +58,7 @@ internal static class UnfitTasks
             && state.Nodes.Values.Any(node => node.TakesTasks && PlacementFit.ReasonAgainst(node, spec) is null);
     }
 
-    /// <summary>For a task with an unmet constraint: its stop would use up the budget for good.</summary>
+    /// <summary>For a task with an unmet constraint: its stop would use up the disruption budget for good.</summary>
     public static bool StaysForBudget(StateSnapshot state, ServiceTask task) =>
         AvailabilityGate.HasBudget(state, task) && !HasOtherNode(state, task);
 
@@ -89,19 +89,19 @@ internal static class UnfitTasks
         var capacity = Capacities.Of(node.Description, overcommit);
         var victims = new List<Occupant>();
         while (Excess(usage, capacity, node) is { } excess
-            && staying.Find(occupant => excess(occupant.LeftBy(usage)) < excess(usage)) is { } first)
+            && staying.Find(occupant => excess(occupant.SubtractFrom(usage)) < excess(usage)) is { } first)
         {
             staying.Remove(first);
             victims.Add(first);
-            usage = first.LeftBy(usage);
+            usage = first.SubtractFrom(usage);
         }
         // An earlier victim can stay if a later, larger one frees enough.
         for (var at = victims.Count - 2; at >= 0; at--)
         {
-            var back = usage.WithTask(victims[at].Spec, victims[at].Holder, +1);
-            if (Excess(back, capacity, node) is not null)
+            var restored = usage.WithTask(victims[at].Spec, victims[at].Holder, +1);
+            if (Excess(restored, capacity, node) is not null)
                 continue;
-            usage = back;
+            usage = restored;
             victims.RemoveAt(at);
         }
         return victims.Select(occupant => new UnfitTask(

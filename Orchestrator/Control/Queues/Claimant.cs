@@ -4,17 +4,17 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Queues;
 
-/// <summary>Equal tasks of a queue that fit nowhere now.</summary>
+/// <summary>Equal pending tasks of a queue that fit on no node, and so need capacity to be freed for them.</summary>
 /// <param name="Since">when the oldest waiting task of their group began to wait</param>
 internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<Demand> Demand, DateTimeOffset Since)
 {
     /// <summary>Nodes whose tasks one search reads.</summary>
     private const int MaxNodes = 100;
 
-    /// <summary>The tasks wait for the capacity of those that they replace, and not for their queue's turn.</summary>
+    /// <summary>The tasks wait for the capacity of those that they replace, not for their queue's share.</summary>
     public bool IsReplacement { get; init; }
 
-    public SpecialNodes Group => Who.Group;
+    public GroupNodes Group => Who.Group;
 
     /// <summary>The nodes that would take a task if other tasks did not reserve their resources.</summary>
     public IEnumerable<Candidate> FullNodes(CandidateTable table) =>
@@ -27,7 +27,7 @@ internal sealed record Claimant(Preemptor Who, QueueShare Queue, ImmutableArray<
         && NodeFilters.Fixed.PassAll(Group, node) && NodeFilters.Group.PassAll(Group, node);
 
     /// <summary>The part of <see cref="FullNodes"/> that is searched now.</summary>
-    /// <param name="period">after which it is the next part</param>
+    /// <param name="period">the time after which the search moves to the next part</param>
     public List<Candidate> NodesToSearch(CandidateTable table, DateTimeOffset now, TimeSpan period, out bool isPartial)
     {
         List<Candidate> all = [.. FullNodes(table)];

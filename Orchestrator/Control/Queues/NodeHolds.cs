@@ -105,7 +105,7 @@ internal sealed class NodeHolds
         var best = claimant.NodesToSearch(_run.Table, _run.Now, Delay, out var isPartial)
             .Where(node => WithoutJobs(claimant, node) is not null && EndingOn(node).Any(
                 job => !Demand.Of(job.Spec).IsEmpty
-                    && !Preemptions.FitsWith(job.LeftBy(node.Usage), claimant.Group, node)))
+                    && !Preemptions.FitsWith(job.SubtractFrom(node.Usage), claimant.Group, node)))
             .MinBy(node => (Shortage(claimant.Group.Request, node), node.Tie));
         if (best is null && isPartial)
             _run.WakeAt(_run.Now + Delay);
@@ -115,7 +115,7 @@ internal sealed class NodeHolds
     /// <returns>the node's usage once its jobs have ended; null if the task would not fit even then</returns>
     private NodeUsage? WithoutJobs(Claimant claimant, Candidate node)
     {
-        var left = EndingOn(node).Aggregate(node.Usage, (usage, job) => job.LeftBy(usage));
+        var left = EndingOn(node).Aggregate(node.Usage, (usage, job) => job.SubtractFrom(usage));
         return Preemptions.FitsWith(left, claimant.Group, node) ? left : null;
     }
 

@@ -20,7 +20,7 @@ public sealed record QueueReport(
     {
         var waiting = Scheduling.Explaining.WaitingTasks.Of(state).ToLookup(
             tasks => Namespaces.FromStored(tasks.Revision.Spec.Namespace), StringComparer.Ordinal);
-        var shares = new QueueShares(state, waiting.SelectMany(own => own).Select(tasks => tasks.Revision.Spec));
+        var shares = new QueueShares(state, waiting.SelectMany(group => group).Select(tasks => tasks.Revision.Spec));
         return
         [
             .. shares.All.OrderBy(queue => queue.Name, StringComparer.Ordinal).Select(queue => new QueueReport(
@@ -42,7 +42,7 @@ public sealed record QueueReport(
     ];
 }
 
-/// <param name="Capacity">of the cluster</param>
+/// <param name="Capacity">the capacity of the whole cluster</param>
 public sealed record QueueResource(string Name, long Capacity, long Guaranteed, long Allocated)
 {
     public long Borrowed => Math.Max(0, Allocated - Guaranteed);

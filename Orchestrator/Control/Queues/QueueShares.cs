@@ -54,7 +54,7 @@ internal sealed class QueueShares
             Add(ResourceNames.Cpu, resources.NanoCpus);
             Add(ResourceNames.Memory, resources.MemoryBytes);
             if (!resources.Generic.IsEmpty)
-                foreach (var kind in resources.Generic.Select(one => one.Kind).Distinct(StringComparer.Ordinal))
+                foreach (var kind in resources.Generic.Select(item => item.Kind).Distinct(StringComparer.Ordinal))
                     Add(ResourceNames.OfGeneric(kind), Grants.TotalOf(kind, resources));
         }
         return capacity;
@@ -66,7 +66,7 @@ internal sealed class QueueShares
     /// <summary>A paused node counts, because its tasks keep running.</summary>
     public static bool IsCounted(Node node) => !node.IsDown && node.Spec.Availability != Availability.Drain;
 
-    /// <param name="space">as stored</param>
+    /// <param name="space">the namespace in its stored form</param>
     public QueueShare Of(string space)
     {
         if (!_queues.TryGetValue(space, out var queue))
@@ -77,12 +77,12 @@ internal sealed class QueueShares
     /// <summary>Tasks on uncounted nodes are left out, or a lost node would cost a queue its share.</summary>
     private void LoadAllocations(StateSnapshot state)
     {
-        var outside = new ReservationTable(state.Reservations);
+        var counted = new ReservationTable(state.Reservations);
         foreach (var id in state.UsageByNode.Keys)
             if (state.Nodes.GetValueOrDefault(id) is not { } node || !IsCounted(node))
                 foreach (var task in state.TasksOn(new NodeId(id)).Values.Where(TaskTable.HoldsNode))
-                    outside.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
-        foreach (var (key, amount) in outside.ToImmutable())
+                    counted.Replace(task, null, state.ByService[task.ServiceId.Value].Revisions);
+        foreach (var (key, amount) in counted.ToImmutable())
         {
             var slash = key.IndexOf('/', StringComparison.Ordinal);
             Of(key[..slash]).Load(key[(slash + 1)..], amount.Held, amount.Leaving);
@@ -100,8 +100,8 @@ internal sealed class QueueShares
         {
             var (stated, implied) = (new List<(QueueShare, long)>(), new List<(QueueShare, long)>());
             foreach (var queue in guaranteed)
-                if (queue.Settings.Guarantees.FirstOrDefault(one => one.Resource == resource) is { } own)
-                    stated.Add((queue, AmountOf(own, total)));
+                if (queue.Settings.Guarantees.FirstOrDefault(item => item.Resource == resource) is { } given)
+                    stated.Add((queue, AmountOf(given, total)));
                 else
                     implied.Add((queue, Implied(queue, total)));
             Divide(resource, implied, total - Divide(resource, stated, total));
@@ -112,15 +112,15 @@ internal sealed class QueueShares
         guarantee.IsRelative ? (long)((Int128)capacity * guarantee.Amount / ResourceGuarantee.Whole) : guarantee.Amount;
 
     private long Implied(QueueShare queue, long total) => queue.Settings.Guarantees
-        .Where(one => one.Amount > 0 && Capacity.GetValueOrDefault(one.Resource) > 0)
-        .Select(one => one.IsRelative ? AmountOf(one, total)
-            : (long)((Int128)total * one.Amount / Math.Max(one.Amount, Capacity[one.Resource])))
+        .Where(item => item.Amount > 0 && Capacity.GetValueOrDefault(item.Resource) > 0)
+        .Select(item => item.IsRelative ? AmountOf(item, total)
+            : (long)((Int128)total * item.Amount / Math.Max(item.Amount, Capacity[item.Resource])))
         .DefaultIfEmpty().Min();
 
     /// <returns>the part of <paramref name="available"/> that was given</returns>
     private static long Divide(string resource, List<(QueueShare Queue, long Amount)> wanted, long available)
     {
-        var sum = wanted.Aggregate(Int128.Zero, (all, one) => all + one.Amount);
+        var sum = wanted.Aggregate(Int128.Zero, (all, item) => all + item.Amount);
         foreach (var (queue, amount) in wanted)
             queue.Guarantee(resource, sum <= available ? amount : (long)((Int128)amount * available / sum));
         return (long)Int128.Min(sum, available);

@@ -73,7 +73,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
         bool Fits(NodeUsage usage) => Preemptions.FitsWith(usage, claimant.Group, node);
 
         NodeUsage Without(IEnumerable<Occupant[]> units) =>
-            TasksOf(units).Aggregate(start, (usage, victim) => victim.LeftBy(usage));
+            TasksOf(units).Aggregate(start, (usage, victim) => victim.SubtractFrom(usage));
     }
 
     /// <summary>A unit of preemption: the task and its sharers, the tasks that use its network or volumes.</summary>
@@ -82,7 +82,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     {
         if (target.IsLeaving || target.Holder.Eviction is not null || target.Holder.Grant is { Shared.IsEmpty: false })
             return null;
-        var sharers = SharedTasks.FollowersOf(target.Holder, state);
+        var sharers = SharedTasks.AllSharersOf(target.Holder, state);
         Occupant[] unit = sharers.Count == 0
             ? [target]
             : [target, .. occupants.Where(peer => !peer.IsLeaving && sharers.Any(task => task.Id == peer.Holder.Id))];
@@ -97,7 +97,7 @@ internal sealed class ReclaimPlanner(StateSnapshot state, Preemptions preemption
     private static bool Helps(Occupant[] unit, Claimant claimant, NodeUsage usage, Candidate node)
     {
         var request = claimant.Group.Request;
-        var left = unit.Aggregate(usage, (rest, victim) => victim.LeftBy(rest));
+        var left = unit.Aggregate(usage, (rest, victim) => victim.SubtractFrom(rest));
         if (left.NanoCpus < usage.NanoCpus
             && !NodeFilters.Fits(request.NanoCpus, usage.NanoCpus, node.Capacity.NanoCpus))
             return true;

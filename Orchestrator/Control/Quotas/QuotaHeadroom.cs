@@ -11,18 +11,18 @@ internal static class QuotaHeadroom
         var space = Namespaces.FromStored(service.Namespace);
         if (state.All(StoredKinds.Namespaces).GetValueOrDefault(space)?.Quota is not { IsUnlimited: false } quota)
             return int.MaxValue;
-        var (used, each) = (QuotaUsage.Of(state, space), QuotaUsage.Of(state, service, tasks: 1));
+        var (used, perTask) = (QuotaUsage.Of(state, space), QuotaUsage.Of(state, service, tasks: 1));
         var limits = service.Spec.Template.TotalLimits();
-        decimal[] more =
+        decimal[] headroom =
         [
-            Fitting(quota.Tasks, used.Tasks, 1),
-            Fitting(quota.NanoCpus, used.NanoCpus, limits?.NanoCpus > 0 ? each.NanoCpus : 0),
-            Fitting(quota.MemoryBytes, used.MemoryBytes, limits?.MemoryBytes > 0 ? each.MemoryBytes : 0),
+            TasksThatFit(quota.Tasks, used.Tasks, 1),
+            TasksThatFit(quota.NanoCpus, used.NanoCpus, limits?.NanoCpus > 0 ? perTask.NanoCpus : 0),
+            TasksThatFit(quota.MemoryBytes, used.MemoryBytes, limits?.MemoryBytes > 0 ? perTask.MemoryBytes : 0),
         ];
-        return int.CreateSaturating(state.ReplicasOf(service) + more.Min());
+        return int.CreateSaturating(state.ReplicasOf(service) + headroom.Min());
     }
 
-    /// <param name="each">0 for a task without a limit, which no quota admits</param>
-    private static decimal Fitting(long? quota, decimal used, decimal each) =>
-        quota is not { } limit ? int.MaxValue : each == 0 ? 0 : Math.Max(0, Math.Floor((limit - used) / each));
+    /// <param name="perTask">0 for a task without a limit, which no quota admits</param>
+    private static decimal TasksThatFit(long? quota, decimal used, decimal perTask) =>
+        quota is not { } limit ? int.MaxValue : perTask == 0 ? 0 : Math.Max(0, Math.Floor((limit - used) / perTask));
 }

@@ -33,7 +33,7 @@ internal readonly record struct QuotaUsage(decimal NanoCpus, decimal MemoryBytes
     public static QuotaUsage Of(StateSnapshot state, Service service, decimal tasks) =>
         Of(SpecsInUse(state, service), tasks);
 
-    /// <summary>Of the main container.</summary>
+    /// <summary>The main container's limit.</summary>
     public static long CpuLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.NanoCpus ?? 0;
 
     public static long MemoryLimit(ServiceSpec spec) => spec.Template.Resources?.Limits?.MemoryBytes ?? 0;

@@ -6,8 +6,10 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Safety;
 
 /// <summary>
-/// Applies the <see cref="StopRules"/>. Pure; one instance for each decision, in which admitted stops count against
-/// later ones. Propose <see cref="Conditions"/> in the same transaction as the stops.
+/// Decides whether tasks may stop now, by the <see cref="StopRules"/> and disruption budgets. Pure. Use one instance
+/// per decision: admitted stops count against later ones. Propose <see cref="Conditions"/> in the same transaction as
+/// the stops. A sharer is a task that uses the network or volumes of another task, its owner. A hold reserves a volume
+/// for a backup, restore or move. Members are separate services that form one database cluster.
 /// </summary>
 internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset now)
 {
@@ -19,14 +21,14 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
     private readonly Dictionary<ServiceId, ImmutableArray<Service>> _otherMembers = [];
     private readonly HashSet<TaskId> _stopped = [];
 
-    /// <summary>Services whose count admitted a stop; true if every ready task is a condition.</summary>
+    /// <summary>The services whose replica count admitted a stop; true if every ready task is a condition.</summary>
     private readonly Dictionary<ServiceId, bool> _counted = [];
 
     private bool _hasWaitedForOthers;
 
     private ILookup<(string Namespace, string Budget), Service> ByBudget => field ??= _state.Services.Values
         .SelectMany(service => DisruptionBudget.Of(service.Spec), (service, budget) => (service, budget.Name))
-        .ToLookup(one => (one.service.Namespace, one.Name), one => one.service);
+        .ToLookup(item => (item.service.Namespace, item.Name), item => item.service);
 
     private PrimaryLast DrainOrder =>
         field ??= new(_state, standby => Serves(standby) && NodeFitness.IsDrained(_state, standby));
@@ -35,7 +37,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
 
     public DateTimeOffset Now => now;
 
-    /// <summary>The answers so far depend on more than one service's tasks, so a refused stop must be polled.</summary>
+    /// <summary>The results so far depend on more than one service's tasks, so a refused stop must be polled.</summary>
     public bool NeedsPolling => _hasWaitedForOthers || SpansServices;
 
     private bool SpansServices => _replicas.Count > 1;
@@ -44,7 +46,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         state.Service(task.ServiceId) is { Spec: { Mode.IsJob: false } spec }
         && (ServiceOptions.MaxUnavailable.Of(spec) is not null || DisruptionBudget.Of(spec).Any());
 
-    /// <param name="tasks">stopped together, and with their sharers</param>
+    /// <param name="tasks">tasks that stop together; their sharers are added</param>
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
@@ -63,7 +65,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         return rule.PrimaryLast && isDrained ? DrainOrder.ReasonToWait(serving) : null;
     }
 
-    /// <summary>For a cause that only prefers tasks within their budgets.</summary>
+    /// <summary>Checks the budgets for a cause that may exceed them as a last resort.</summary>
     public bool ExceedsBudget(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
         var rule = StopRules.Of(cause);
@@ -71,8 +73,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
             && ExceededLimit(ServingAmong(tasks, rule), rule) is not null;
     }
 
-    /// <summary>Counts the tasks as stopped, unless they must wait. A forecast needs no <see cref="StopPermit"/>.
-    /// </summary>
+    /// <summary>Counts the tasks as stopped, unless they must wait. Issues no <see cref="StopPermit"/>.</summary>
     /// <inheritdoc cref="ReasonToWait"/>
     public string? Admit(IReadOnlyCollection<ServiceTask> tasks, StopCause cause)
     {
@@ -94,20 +95,19 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
     }
 
     /// <summary>
-    /// Requires the ready tasks that the admitted stops rely on. Of two decisions on the same snapshot, each changes a
-    /// task that the other requires, so the store accepts only the first. A service's own decisions are sequential: at
-    /// the least, they require the tasks that a backup or move could stop meanwhile.
+    /// Preconditions on the ready tasks that the admitted stops rely on. If two decisions use the same snapshot, each
+    /// changes a task that the other requires, so the store accepts only the first. A service's own decisions are
+    /// sequential, so they may require only the tasks that a backup or move could stop meanwhile.
     /// </summary>
     public IEnumerable<Change> Conditions() => _counted
         .Where(counted => counted.Value || !_state.Volumes.IsEmpty)
-        .SelectMany(counted => ReplicasOf(counted.Key).Tasks.Where(task => counted.Value || IsBesideHold(task)))
+        .SelectMany(counted => ReplicasOf(counted.Key).Tasks.Where(task => counted.Value || IsOnNodeWithHold(task)))
         .SelectMany(task => WithOwners(_state, task)).DistinctBy(task => task.Id).Select(Change.Require);
 
-    /// <summary>A sharer stops when a task whose network or volumes it shares stops.</summary>
     public static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
         tasks.SelectMany(task => WithSharers(state, state.SharersOf(task.Id).Values).Prepend(task));
 
-    /// <summary>The task, and the tasks whose network or volumes it shares, directly or not.</summary>
+    /// <summary>The task and its transitive owners.</summary>
     public static IEnumerable<ServiceTask> WithOwners(StateSnapshot state, ServiceTask task) =>
         (task.Grant?.Shared ?? []).Select(shared => state.Task(shared.TaskId)).OfType<ServiceTask>()
         .SelectMany(owner => WithOwners(state, owner)).Prepend(task);
@@ -135,7 +135,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         return null;
     }
 
-    /// <summary>One task for each slot that has no ready task without the stopped ones.</summary>
+    /// <summary>One task for each slot that these stops would leave without a ready task.</summary>
     private ServiceTask[] LostAmong(IEnumerable<ServiceTask> tasks, HashSet<TaskId> stopped) =>
     [
         .. tasks.Where(task => !ReplicasOf(task.ServiceId).IsReadyWithout(task.Place, stopped))
@@ -147,12 +147,12 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         var members = Array.FindAll(serving, task => !OtherMembersOf(task, rule).IsEmpty);
         if (members.Length == 0)
             return null;
-        foreach (var task in LostAmong(members, [.. serving.Select(one => one.Id)]))
+        foreach (var task in LostAmong(members, [.. serving.Select(item => item.Id)]))
         {
             if (rule.Pace != Pace.OneByOne && ParallelismOf(_state.Service(task.ServiceId)!) == 0)
                 continue;
             var awaited = OtherMembersOf(task, rule)
-                .Where(other => !Array.Exists(serving, one => one.ServiceId == other.Id))
+                .Where(other => !Array.Exists(serving, item => item.ServiceId == other.Id))
                 .FirstOrDefault(other => MemberOutages.IsAwaited(_state, other, task, Serves, now));
             if (awaited is null)
                 continue;
@@ -188,13 +188,13 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
     private static int ParallelismOf(Service service) =>
         (int)Math.Min((service.Spec.Update ?? new()).Parallelism, int.MaxValue);
 
-    private bool IsBesideHold(ServiceTask task) =>
+    private bool IsOnNodeWithHold(ServiceTask task) =>
         (task.Grant is { Shared.IsEmpty: false } || _state.SpecOf(task).Template.HasMounts())
         && _state.VolumesOn(task.NodeId!.Value).Any(copy => copy.Hold is not null);
 
     /// <summary>
-    /// Stopping any other task costs no availability, so an update can repair a broken service. A backup or move
-    /// repairs nothing, so it also spares a task that is about to serve.
+    /// The tasks whose stop reduces availability. Unready tasks are excluded, so an update can repair a broken service.
+    /// A backup or move repairs nothing, so for those a starting task counts too.
     /// </summary>
     private ServiceTask[] ServingAmong(IEnumerable<ServiceTask> tasks, StopRule rule) =>
     [
@@ -203,13 +203,13 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
     ];
 
     private bool IsStarting(ServiceTask task) =>
-        task is { Run: 0, Status.CurrentState: TaskState.Starting } && Stays(task);
+        task is { Run: 0, Status.CurrentState: TaskState.Starting } && IsStaying(task);
 
     private bool Serves(ServiceTask task) => task is { Run: 0, Status.Serves: true, NodeId: { } node }
         && _state.Node(node) is { IsDown: false }
-        && (task.Grant is { Shared.IsEmpty: false } ? WithOwners(_state, task).All(Stays) : Stays(task));
+        && (task.Grant is { Shared.IsEmpty: false } ? WithOwners(_state, task).All(IsStaying) : IsStaying(task));
 
-    private bool Stays(ServiceTask task) =>
+    private bool IsStaying(ServiceTask task) =>
         task.Suspension is null && !ReservationTable.IsLeaving(task) && !_stopped.Contains(task.Id);
 
     private ReadyReplicas ReplicasOf(ServiceId service)
@@ -229,7 +229,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         var allowsOneStop = rule.Budget == BudgetRule.AtLeastOne;
         foreach (var budget in DisruptionBudget.Of(service.Spec))
         {
-            ServiceId[] members = [.. ByBudget[(service.Namespace, budget.Name)].Select(one => one.Id).Distinct()];
+            ServiceId[] members = [.. ByBudget[(service.Namespace, budget.Name)].Select(item => item.Id).Distinct()];
             var allowed = budget.MaxUnavailableOf(members.Sum(member => ReplicasOf(member).Expected));
             yield return new(
                 members, allowed, allowsOneStop, $"disruption budget {budget.Name} allows {allowed} unavailable");
@@ -239,7 +239,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
                 [service.Id], max, allowsOneStop, $"service {service.Spec.Name} has --max-unavailable {max}");
     }
 
-    /// <summary>Updates and drains are paced by the parallelism, of which a backup or move uses a part.</summary>
+    /// <summary>Without a budget, the update parallelism is the limit. Replicas under a hold count for it.</summary>
     private Limit[] DefaultLimitsOf(Service service, StopRule rule)
     {
         var name = service.Spec.Name;
@@ -252,7 +252,7 @@ internal sealed class AvailabilityGate(StateSnapshot snapshot, DateTimeOffset no
         return [new([service.Id], parallelism, true, $"a backup, restore or move has interrupted service {name}")];
     }
 
-    /// <param name="Max">unavailable replicas of all the services together</param>
-    /// <param name="AllowsOneStop">tasks that can only stop together may exceed it while all others are ready</param>
+    /// <param name="Max">the allowed unavailable replicas, summed over the services</param>
+    /// <param name="AllowsOneStop">tasks that must stop together may exceed the limit if all others are ready</param>
     private sealed record Limit(ServiceId[] Services, int Max, bool AllowsOneStop, string Text);
 }

@@ -10,14 +10,13 @@ namespace Orchestrator.Control.Safety;
 /// <param name="Target">the other service, as the dependent names it</param>
 internal sealed record Cutoff(Service Dependent, ReferenceKind Kind, string Target, string Reason);
 
-/// <summary>Finds the dependent services that a write cuts off, by comparing the states before and after. Pure.
-/// </summary>
+/// <summary>Finds the references between services that a write would break. Pure.</summary>
 internal static class Cutoffs
 {
     private static readonly ReferenceKind[] Kinds =
         [ReferenceKind.AuthServer, ReferenceKind.AwaitedService, ReferenceKind.SharedService];
 
-    /// <returns>in all namespaces</returns>
+    /// <returns>the broken references in all namespaces</returns>
     public static IReadOnlyList<Cutoff> Of(StateSnapshot state, ImmutableArray<Change> changes)
     {
         var before = state.Unscoped;
@@ -39,7 +38,7 @@ internal static class Cutoffs
             : [];
     }
 
-    /// <summary>Only references that both versions of the dependent have, and only problems that are new.</summary>
+    /// <summary>Reports only new problems, and only for references that both versions of the dependent have.</summary>
     private static IEnumerable<Cutoff> Between(StateSnapshot before, StateSnapshot after, Service old)
     {
         if (after.Service(old.Id) is not { } dependent || !WillRun(after, dependent))
@@ -92,7 +91,7 @@ internal static class Cutoffs
                 yield return $"the --allow-from of {Name} does not list the caller";
         }
 
-        /// <summary>What the server offered before, and the dependent may rely on.</summary>
+        /// <summary>The ports, aliases and mounts that the server no longer offers to the dependent.</summary>
         public IEnumerable<string> LossesSince(Link earlier)
         {
             if (Server is not { } server || earlier.Server is not { } old)
@@ -102,13 +101,13 @@ internal static class Cutoffs
             if (IsCalled(server))
                 return earlier.AliasesOf(old).Except(AliasesOf(server), StringComparer.OrdinalIgnoreCase)
                     .Select(alias => $"{Name} no longer has the alias {alias}");
-            var sharesVolumes = Dependencies.Of(dependent.Spec).Any(one => one.Volumes && one.Service == target);
+            var sharesVolumes = Dependencies.Of(dependent.Spec).Any(link => link.Volumes && link.Service == target);
             return sharesVolumes
                 ? MountTargetsOf(old).Except(MountTargetsOf(server)).Select(path => $"{Name} no longer mounts {path}")
                 : [];
         }
 
-        /// <summary>A service that waits for another one usually calls it, unless that one runs to its end.</summary>
+        /// <summary>A service usually calls the service that it waits for, unless it waits for completion.</summary>
         private bool IsCalled(Service server) => kind == ReferenceKind.AwaitedService && !server.Spec.Mode.IsJob
             && !ServiceOptions.DependsOn.Of(dependent.Spec).Contains(new(target, StartCondition.Completed));
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Safety;
 /// <summary>Responds to an <see cref="EngineUseRequest"/>, on a manager's own socket and for workers. Pure.</summary>
 internal static class EngineUses
 {
-    /// <param name="state">of all namespaces, which share the engine</param>
+    /// <param name="state">includes all namespaces, because they share the engine</param>
     public static EngineUse Of(StateSnapshot state, Node node, EngineUseRequest request)
     {
         var inUse = new InUse(state);
@@ -26,12 +26,12 @@ internal static class EngineUses
         };
     }
 
-    /// <summary>Without the images that another service keeps running, under any name.</summary>
+    /// <summary>Images of scheduled or scaled-to-zero services, unless a running service uses the same image.</summary>
     private static IEnumerable<string> IdleImages(StateSnapshot state)
     {
         return ImageCatalog.CurrentUses(state).GroupBy(use => use.Image.Split('@')[^1], StringComparer.Ordinal)
-            .Where(same => same.All(use => use.Service.Spec.Mode.IsJob || IsIdle(use.Service)))
-            .SelectMany(same => same.Where(use => IsIdle(use.Service)).Select(use => use.Image)).Distinct();
+            .Where(uses => uses.All(use => use.Service.Spec.Mode.IsJob || IsIdle(use.Service)))
+            .SelectMany(uses => uses.Where(use => IsIdle(use.Service)).Select(use => use.Image)).Distinct();
 
         bool IsIdle(Service service) => service.Spec.Mode.IsJob
             ? ServiceOptions.Schedule.Of(service.Spec).Length > 0

@@ -24,7 +24,7 @@ internal sealed class InUse(StateSnapshot state)
     private ILookup<string, Service> ByNetwork => field ??= (
         from use in Specs
         from network in SpecReferences.Of(use.Spec, ReferenceKind.Network)
-            .Union(state.NetworksOf(use.Spec).Select(one => one.Key))
+            .Union(state.NetworksOf(use.Spec).Select(x => x.Key))
         select (network, use.Service)).ToLookup(use => use.network, use => use.Service);
 
     /// <summary>
@@ -51,7 +51,7 @@ internal sealed class InUse(StateSnapshot state)
     public IEnumerable<Service> ServicesOf(TaskFile file) => Specs.Where(use => SpecReferences.Include(use.Spec, file))
         .Select(use => use.Service).DistinctBy(service => service.Id);
 
-    /// <summary>By a service, a backup or a DNS provider.</summary>
+    /// <summary>Whether a service, a backup or a DNS provider uses the file.</summary>
     public bool IsUsed(TaskFile file) => ServicesOf(file).Any() || DnsDomainsOf(file).Any()
         || BackupPolicyOf(file) is not null || BackupRunOf(file) is not null;
 
@@ -62,7 +62,7 @@ internal sealed class InUse(StateSnapshot state)
     public IEnumerable<Service> ServicesOf(Service server) =>
         AuthServers.UsersOf(state, server.Id).Where(user => user.Id != server.Id);
 
-    /// <summary>By a service, or by a task, container or service name with an address on it.</summary>
+    /// <summary>Whether a service refers to the network, or any object has an address on it.</summary>
     public bool IsUsed(NetworkId network) =>
         state.Claims.StartingWith(Claim.OnNetwork(network)).Any() || ByNetwork.Contains(network.Value);
 
@@ -79,7 +79,7 @@ internal sealed class InUse(StateSnapshot state)
     public IEnumerable<DnsDomain> DnsDomainsOf(TaskFile file) => state.All(StoredKinds.Acme).Values
         .SelectMany(settings => settings.DnsDomains).Where(domain => domain.Secret == file.Id);
 
-    /// <summary>The images of the specs in use, and then those that only kept revisions name.</summary>
+    /// <summary>The images of the specs in use, followed by images that only retained revisions refer to.</summary>
     public IEnumerable<UsedImage> Images() => Specs.SelectMany(use => ImagesOf(use.Spec, isForRollback: false))
         .Concat(KeptSpecs().SelectMany(spec => ImagesOf(spec, isForRollback: true))).DistinctBy(use => use.Image);
 
@@ -99,14 +99,14 @@ internal sealed class InUse(StateSnapshot state)
 
     /// <summary>The versions of secrets and configs that a rollback to this revision may need.</summary>
     public static IEnumerable<FileId> FilesOf(StackRevision revision) => revision.Files.Select(file => file.Id)
-        .Concat(revision.Services.SelectMany(one => SpecReferences.FilesOf(one.Spec)).Select(file => file.Id));
+        .Concat(revision.Services.SelectMany(x => SpecReferences.FilesOf(x.Spec)).Select(file => file.Id));
 
     /// <summary>Only a user starts such a service again. Idle and scheduled services start by themselves.</summary>
     public static bool IsScaledToZero(StateSnapshot state, Service service) =>
         service.Spec.Mode is { IsJob: false, IsPerNode: false, Replicas: 0 } && state.PolicyOf(service) is null;
 
     private IEnumerable<ServiceSpec> KeptSpecs() => state.Revisions.Values.Select(revision => revision.Spec).Concat(
-        state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(one => one.Spec));
+        state.All(StoredKinds.StackRevisions).Values.SelectMany(revision => revision.Services).Select(x => x.Spec));
 
     private static IEnumerable<UsedImage> ImagesOf(ServiceSpec spec, bool isForRollback) =>
         SpecReferences.Of(spec, ReferenceKind.Image).Select(image => new UsedImage

@@ -50,7 +50,7 @@ internal static class MemberOutages
 
     /// <summary>Only this task shows that its member has worked, so the task history must keep it.</summary>
     /// <param name="slot">all tasks of its slot</param>
-    public static bool IsLastToHaveWorked(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slot) =>
+    public static bool IsLastWorkingTask(StateSnapshot state, ServiceTask task, IEnumerable<ServiceTask> slot) =>
         state.Service(task.ServiceId) is { } service && MemberServices.IsCandidate(state, service)
         && slot.Where(HasWorked).MaxBy(t => t.Meta.CreatedAt)?.Id == task.Id
         && !MemberServices.OthersOf(state, service).IsEmpty;

@@ -6,10 +6,10 @@ namespace Orchestrator.Control.Safety;
 internal static class Primaries
 {
     /// <summary>
-    /// Of several tasks that pass, the one that was promoted last: a partitioned primary still passes after a failover.
-    /// A task that is on a down node, has not become ready yet or is to stop counts only if no other passes.
+    /// If several tasks pass the probe, the last promoted one wins: a partitioned primary still passes after a
+    /// failover. A task that is on a down node, not ready yet or stopping is chosen only if no other task passes.
     /// </summary>
-    /// <returns>null if no task passes</returns>
+    /// <returns>null if no task passes the probe</returns>
     public static ServiceTask? Of(StateSnapshot state, ServiceId service) => state.TasksOf(service).Values
         .Where(task => Passes(state, task))
         .MaxBy(task => (RankOf(state, task), task.PromotionIndex));
@@ -26,7 +26,7 @@ internal static class Primaries
         node is ({ IsDown: false } or { Status: { IsDataPathDown: false, HasLeft: false } })
         && node.Description.Abilities.HasFlag(AgentAbilities.RoleProbes);
 
-    /// <summary>Unlike the clocks of nodes and leaders, the index orders all promotions.</summary>
+    /// <summary>Promotions are ordered by the Raft index, because the clocks of nodes and leaders may differ.</summary>
     public static ulong PromotionIndexAfter(StateSnapshot state, ServiceTask task, TaskStatus reported)
     {
         if (!reported.IsPrimary)

@@ -12,7 +12,7 @@ internal sealed class PrimaryLast(StateSnapshot state, Func<ServiceTask, bool> i
     private readonly Dictionary<ServiceId, string?> _reasons = [];
 
     /// <summary>A primary that is not ready does not wait: it may use the budget that the standbys need.</summary>
-    /// <param name="tasks">stopped together</param>
+    /// <param name="tasks">tasks that stop together</param>
     /// <returns>null if they may stop now</returns>
     public string? ReasonToWait(IEnumerable<ServiceTask> tasks) => tasks
         .Where(task => task.Status.Serves && Primaries.Passes(state, task))

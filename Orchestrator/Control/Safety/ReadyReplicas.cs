@@ -4,7 +4,7 @@ using Orchestrator.Control.Volumes;
 
 namespace Orchestrator.Control.Safety;
 
-/// <summary>Counts the slots of one service that have a ready task.</summary>
+/// <summary>Counts a service's slots that have a ready task. A hold is a backup, restore or move of a volume.</summary>
 internal sealed class ReadyReplicas
 {
     private readonly Dictionary<TaskSlot, List<ServiceTask>> _ready = [];
@@ -54,7 +54,7 @@ internal sealed class ReadyReplicas
         task is { OnlyNode: not null, Eviction.Cause: StopCause.Update or StopCause.Constraints }
         && RollingUpdate.IsStopping(state, task);
 
-    /// <summary>A global service wants no task on a drained node, but misses the member whose data is there.</summary>
+    /// <summary>A global service needs no task on a drained node, but a replica with data there is missing.</summary>
     private static bool IsDrainedMember(StateSnapshot state, ServiceTask task) => task.OnlyNode is { } node
         && state.Node(node) is { Spec.Availability: Availability.Drain }
         && AvailabilityGate.HasBudget(state, task) && VolumeFailover.IsPinned(state, task);

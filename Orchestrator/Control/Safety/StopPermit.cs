@@ -16,9 +16,8 @@ internal sealed class StopPermit
     private StopPermit(StateSnapshot state, StopCause cause, DateTimeOffset now) =>
         (_storedCause, _now) = (state.Level >= Formats.Version05 ? cause : StopCause.Unknown, now);
 
-    /// <summary>Counts the tasks as stopped. Propose <see cref="AvailabilityGate.Conditions"/> with the stops.
-    /// </summary>
-    /// <param name="waiting">why the tasks may not stop now; null with a permit</param>
+    /// <summary>Counts the tasks as stopped. Also propose <see cref="AvailabilityGate.Conditions"/>.</summary>
+    /// <param name="waiting">why the tasks may not stop now; null if a permit is returned</param>
     public static StopPermit? Request(
         AvailabilityGate gate, IReadOnlyCollection<ServiceTask> tasks, StopCause cause, out string? waiting)
     {
@@ -26,7 +25,7 @@ internal sealed class StopPermit
         return waiting is null ? new(gate.State, cause, gate.Now) : null;
     }
 
-    /// <summary>For a cause that waits for nothing.</summary>
+    /// <summary>A permit for a cause that never has to wait.</summary>
     public static StopPermit Unconditional(StateSnapshot state, StopCause cause, DateTimeOffset now)
     {
         Invariant.Require(!StopRules.Of(cause).MayWait, $"a stop for {cause} passes the availability gate");
@@ -38,7 +37,7 @@ internal sealed class StopPermit
         task.Desired < desired ? task with { Desired = desired, Meta = task.Meta.Touched(_now) } : task;
 
     /// <summary>The service's reconciliation then stops and replaces the task.</summary>
-    /// <param name="reason">for people</param>
+    /// <param name="reason">shown to users</param>
     /// <param name="preemptor">the waiting task that needs its resources</param>
     public ServiceTask Evict(ServiceTask task, string reason, TaskId? preemptor = null) => task with
     {
@@ -49,7 +48,7 @@ internal sealed class StopPermit
     public ServiceTask Suspend(ServiceTask task, Suspension suspension) =>
         task with { Meta = task.Meta.Touched(_now), Suspension = suspension };
 
-    // The changes below stop no task that has not had a permit.
+    // The methods below need no permit: they stop no task, or only one that has ended or was evicted.
 
     /// <summary>Marks the task for a move. The reconciliation requests the permit when the task has to stop.</summary>
     public static ServiceTask RequestMove(ServiceTask task, bool isDrain, string reason, DateTimeOffset now) =>

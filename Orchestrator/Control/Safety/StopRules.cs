@@ -10,13 +10,13 @@ internal enum BudgetRule
     /// <summary>Other tasks are chosen if there are any.</summary>
     Preferred,
 
-    /// <summary>A budget of 0 counts as 1. Otherwise the change could never be made.</summary>
+    /// <summary>A budget of 0 counts as 1. Otherwise the change could never proceed.</summary>
     AtLeastOne,
 
     Strict,
 }
 
-/// <summary>What paces the stops of a service without a budget, and those of members written as services.</summary>
+/// <summary>Limits concurrent stops in a service without a budget, and across <c>MemberServices</c>.</summary>
 internal enum Pace
 {
     None,
@@ -24,14 +24,13 @@ internal enum Pace
     /// <summary>The parallelism of the service's updates.</summary>
     Parallelism,
 
-    /// <summary>All other replicas must be ready. The stop repairs nothing, so it also spares a starting task.
-    /// </summary>
+    /// <summary>All other replicas must be ready. A starting task is protected too: the stop repairs nothing.</summary>
     OneByOne,
 }
 
-/// <param name="WaitsForRestore">a task that reads a dump keeps running</param>
-/// <param name="PrimaryLast">the primary stops after the standbys that stop too</param>
-/// <param name="IsFailure">the end counts against restart attempts, backoff limits and updates</param>
+/// <param name="WaitsForRestore">a task that is loading a database dump keeps running</param>
+/// <param name="PrimaryLast">the primary stops after all affected standbys</param>
+/// <param name="IsFailure">the task's exit counts against restart attempts, backoff limits and updates</param>
 internal readonly record struct StopRule(
     BudgetRule Budget = Ignored, Pace Pace = Pace.None, bool WaitsForRestore = false, bool PrimaryLast = false,
     bool IsFailure = false)
@@ -39,7 +38,7 @@ internal readonly record struct StopRule(
     public bool MayWait => Budget >= AtLeastOne || Pace != Pace.None || WaitsForRestore || PrimaryLast;
 }
 
-/// <summary>The one table of what each cause of a stop respects.</summary>
+/// <summary>Maps each stop cause to the safety rules that apply to it.</summary>
 internal static class StopRules
 {
     public static StopRule Of(StopCause cause) => cause switch

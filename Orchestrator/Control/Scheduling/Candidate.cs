@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>A node with its reservations, including this run's, and its counters for the current group.</summary>
+/// <summary>A node during scheduling: its reservations, and counters for the task group being placed.</summary>
 internal sealed class Candidate
 {
     /// <summary>An engine label of classic Swarm.</summary>
@@ -63,7 +63,7 @@ internal sealed class Candidate
         int.TryParse(labels.GetValueOrDefault(name), out var slots) && slots >= 0 ? slots : null;
 
     /// <summary>Whether the node has state specific to this group.</summary>
-    public bool IsKnownTo(long group) => _group == group;
+    public bool HasStateFor(long group) => _group == group;
 
     /// <summary>Tasks of the group's service that hold resources here.</summary>
     public int TasksIn(long group) => _group == group ? _tasks : 0;
@@ -75,7 +75,7 @@ internal sealed class Candidate
     public int FailuresIn(long group) => _group == group ? _failures : 0;
 
     /// <returns>true if the node had no state for this group yet</returns>
-    public bool MakeKnown(long group)
+    public bool MarkKnown(long group)
     {
         if (_group == group)
             return false;

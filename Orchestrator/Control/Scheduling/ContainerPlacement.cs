@@ -9,21 +9,21 @@ namespace Orchestrator.Control.Scheduling;
 /// <param name="Refusals">for each node that does not fit, its name and the first reason</param>
 public sealed record ContainerPlacement(Node? Node, ImmutableArray<string> Refusals)
 {
-    /// <param name="objection">a reason against a node that the cluster state does not show; null for none</param>
+    /// <param name="extraFilter">an extra filter: returns the reason to reject a node, or null</param>
     /// <param name="preferred">wins among the nodes that satisfy the most soft constraints and affinities</param>
-    /// <param name="seed">unique for each container; the strategy random draws from it</param>
+    /// <param name="seed">the random strategy's seed; unique for each container</param>
     public static ContainerPlacement Choose(
-        StateSnapshot state, ServiceSpec spec, Func<Node, string?> objection, NodeId? preferred, string seed,
+        StateSnapshot state, ServiceSpec spec, Func<Node, string?> extraFilter, NodeId? preferred, string seed,
         UsageSnapshot? usage = null)
     {
         var (table, addresses) = (new CandidateTable(state, usage), new TaskAddresses());
         addresses.Begin(state);
         RetainedResources.AddTo(table, state);
         var request = new SchedulingRequest(new ServiceId(seed), 0, spec, state);
-        var group = new SpecialNodes(request, table, new Neighbours(state, table), new RunNetworks(state, addresses));
+        var group = new GroupNodes(request, table, new Colocation(state, table), new RunNetworks(state, addresses));
         var (fitting, refusals) = (new List<Candidate>(), ImmutableArray.CreateBuilder<string>());
         foreach (var candidate in table.All)
-            if ((objection(candidate.Node)
+            if ((extraFilter(candidate.Node)
                 ?? NodeFilters.All.FirstRefusal(group, candidate)?.Detail(group, candidate).What) is { } reason)
                 refusals.Add($"{candidate.Node.Description.Hostname}: {reason}");
             else

@@ -47,9 +47,9 @@ public sealed class DependencyController : IController
 
     private static string ReasonOf(ServiceTask sharer, string lost, StateSnapshot state)
     {
-        var named = sharer.Grant!.Shared.First(shared => shared.TaskId.Value == lost).Service;
-        var what = Dependencies.Of(state.SpecOf(sharer)).First(each => each.Service == named).What;
-        var name = state.Tasks.TryGetValue(lost, out var task) ? state.NameOf(task) : named;
-        return $"{name}, whose {what} this task shares, has stopped or moved";
+        var serviceName = sharer.Grant!.Shared.First(shared => shared.TaskId.Value == lost).Service;
+        var resource = Dependencies.Of(state.SpecOf(sharer)).First(each => each.Service == serviceName).What;
+        var name = state.Tasks.TryGetValue(lost, out var task) ? state.NameOf(task) : serviceName;
+        return $"{name}, whose {resource} this task shares, has stopped or moved";
     }
 }

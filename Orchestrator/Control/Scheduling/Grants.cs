@@ -55,7 +55,7 @@ internal static class Grants
     /// <param name="shared">the tasks on the node that it will share</param>
     /// <returns>null if the task needs no grant</returns>
     public static TaskGrant? Choose(
-        SpecialNodes group, Node node, NodeUsage usage, int skipped, ImmutableArray<SharedTask> shared)
+        GroupNodes group, Node node, NodeUsage usage, int skipped, ImmutableArray<SharedTask> shared)
     {
         var request = group.Request;
         if (request.Generic.IsEmpty && request.PortRanges.IsEmpty && shared.IsEmpty)
@@ -67,7 +67,7 @@ internal static class Grants
 
     /// <summary>Chooses the lowest free port of each range after the skipped ones.</summary>
     public static bool TryChoosePorts(
-        SpecialNodes group, Node node, NodeUsage usage, int skipped, out ImmutableArray<PortConfig> ports)
+        GroupNodes group, Node node, NodeUsage usage, int skipped, out ImmutableArray<PortConfig> ports)
     {
         ports = [];
         foreach (var range in group.Request.PortRanges)
@@ -82,7 +82,7 @@ internal static class Grants
     }
 
     private static IEnumerable<uint> FreeIn(
-        PortConfig range, SpecialNodes group, Node node, NodeUsage usage, ImmutableArray<PortConfig> chosen)
+        PortConfig range, GroupNodes group, Node node, NodeUsage usage, ImmutableArray<PortConfig> chosen)
     {
         for (var number = range.Published; number <= range.PublishedEnd; number++)
         {

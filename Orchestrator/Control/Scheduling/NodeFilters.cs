@@ -32,14 +32,14 @@ internal enum FilterScope
 /// <param name="Passes">pure; false rejects the node</param>
 /// <param name="Explain">the rejection message for a number of nodes</param>
 internal sealed record NodeFilter(
-    string Name, FilterScope Scope, Func<SpecialNodes, Candidate, bool> Passes,
-    Func<SpecialNodes, int, string> Explain)
+    string Name, FilterScope Scope, Func<GroupNodes, Candidate, bool> Passes,
+    Func<GroupNodes, int, string> Explain)
 {
     /// <summary>The events that trigger a retry.</summary>
     public required WakeEvents Wakes { get; init; }
 
     /// <summary>What a node lacks. Called only for nodes that the filter rejects.</summary>
-    public required Func<SpecialNodes, Candidate, RefusalDetail> Detail { get; init; }
+    public required Func<GroupNodes, Candidate, RefusalDetail> Detail { get; init; }
 }
 
 /// <summary>The filters in order. The first one that rejects a node is the reported reason.</summary>
@@ -177,11 +177,11 @@ internal static class NodeFilters
 
     public static ImmutableArray<NodeFilter> Group { get; } = Of(FilterScope.Group);
 
-    public static bool PassAll(this ImmutableArray<NodeFilter> filters, SpecialNodes group, Candidate candidate) =>
+    public static bool PassAll(this ImmutableArray<NodeFilter> filters, GroupNodes group, Candidate candidate) =>
         filters.FirstRefusal(group, candidate) is null;
 
     public static NodeFilter? FirstRefusal(
-        this ImmutableArray<NodeFilter> filters, SpecialNodes group, Candidate candidate)
+        this ImmutableArray<NodeFilter> filters, GroupNodes group, Candidate candidate)
     {
         foreach (var filter in filters)
             if (!filter.Passes(group, candidate))
@@ -189,13 +189,13 @@ internal static class NodeFilters
         return null;
     }
 
-    private static bool IsReady(SpecialNodes group, Candidate candidate) => candidate.Node.IsAvailable;
+    private static bool IsReady(GroupNodes group, Candidate candidate) => candidate.Node.IsAvailable;
 
-    private static bool RunsPushedImages(SpecialNodes group, Candidate candidate) =>
+    private static bool RunsPushedImages(GroupNodes group, Candidate candidate) =>
         !group.Request.Spec.Template.AnyContainer(static container => PushedReference.IsPushed(container.Image))
         || candidate.Node.Description.EngineLabels.ContainsKey(PushedImage.SupportLabel);
 
-    private static bool HasResources(SpecialNodes group, Candidate candidate) =>
+    private static bool HasResources(GroupNodes group, Candidate candidate) =>
         HasResources(group.Request, candidate.Usage, candidate.Capacity);
 
     public static bool HasResources(SchedulingRequest request, NodeUsage usage, NodeResources capacity)
@@ -213,7 +213,7 @@ internal static class NodeFilters
 
     public static bool Fits(long wanted, long used, long capacity) => wanted == 0 || wanted <= capacity - used;
 
-    private static bool MeetsConstraints(SpecialNodes group, Candidate candidate)
+    private static bool MeetsConstraints(GroupNodes group, Candidate candidate)
     {
         foreach (var constraint in group.Request.Constraints)
             if (constraint?.Holds(candidate.Node) != true)
@@ -221,15 +221,15 @@ internal static class NodeFilters
         return true;
     }
 
-    private static bool MeetsDependencies(SpecialNodes group, Candidate candidate) =>
+    private static bool MeetsDependencies(GroupNodes group, Candidate candidate) =>
         group.MeetsDependencies(candidate);
 
-    private static bool MeetsAffinities(SpecialNodes group, Candidate candidate) => group.MeetsAffinities(candidate);
+    private static bool MeetsAffinities(GroupNodes group, Candidate candidate) => group.MeetsAffinities(candidate);
 
-    private static bool MatchesPlatform(SpecialNodes group, Candidate candidate) =>
+    private static bool MatchesPlatform(GroupNodes group, Candidate candidate) =>
         Platforms.MatchAny(group.Request.Platforms, candidate.Node.Description.Platform);
 
-    private static bool HasPlugins(SpecialNodes group, Candidate candidate) =>
+    private static bool HasPlugins(GroupNodes group, Candidate candidate) =>
         HasPlugins(group.Request, candidate.Node);
 
     /// <summary>A node that reports no plugins is assumed to have all of them.</summary>
@@ -238,14 +238,14 @@ internal static class NodeFilters
         || node.Description.Plugins.IsEmpty
         || request.Plugins.All(wanted => NeededPlugins.IsThere(wanted, node.Description.Plugins));
 
-    private static bool CanBeEncrypted(SpecialNodes group, Candidate candidate) =>
+    private static bool CanBeEncrypted(GroupNodes group, Candidate candidate) =>
         group.Request.EncryptedNetwork is null || group.Networks.Open.IsEmpty;
 
-    private static bool HasAddresses(SpecialNodes group, Candidate candidate) =>
+    private static bool HasAddresses(GroupNodes group, Candidate candidate) =>
         group.Request.Networks.IsEmpty || group.Networks.FirstFull(group.Request.Networks) is null;
 
     /// <summary>Another service's ingress port is taken on every node.</summary>
-    private static bool HasPortsInCluster(SpecialNodes group, Candidate candidate)
+    private static bool HasPortsInCluster(GroupNodes group, Candidate candidate)
     {
         foreach (var port in group.Request.Ports)
             if (group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service)
@@ -253,7 +253,7 @@ internal static class NodeFilters
         return true;
     }
 
-    private static bool SupportsNetworks(SpecialNodes group, Candidate candidate)
+    private static bool SupportsNetworks(GroupNodes group, Candidate candidate)
     {
         if (!group.Request.NamesNetworks)
             return true;
@@ -264,18 +264,18 @@ internal static class NodeFilters
                 || group.Request.Networks.All(static network => network.ExtraSubnets.IsEmpty));
     }
 
-    private static bool SupportsPullPolicy(SpecialNodes group, Candidate candidate) =>
+    private static bool SupportsPullPolicy(GroupNodes group, Candidate candidate) =>
         Can(AgentAbilities.PullPolicies, group, candidate);
 
-    private static bool SupportsFiles(SpecialNodes group, Candidate candidate) =>
+    private static bool SupportsFiles(GroupNodes group, Candidate candidate) =>
         Can(AgentAbilities.TaskFiles, group, candidate);
 
-    private static bool SupportsConditions(SpecialNodes group, Candidate candidate) =>
+    private static bool SupportsConditions(GroupNodes group, Candidate candidate) =>
         Can(AgentAbilities.Conditions, group, candidate)
         || !group.Request.Spec.Template.AnyContainer(TemplateExpander.HasConditions);
 
     /// <returns>the first feature that the tasks need and the node's version lacks; null if there is none</returns>
-    private static string? MissingFeature(SpecialNodes group, Candidate candidate)
+    private static string? MissingFeature(GroupNodes group, Candidate candidate)
     {
         var (request, node) = (group.Request, candidate.Node.Description);
         if (Lacks(AgentAbilities.Pods) && PodFeatureOf(request) is { } podFeature)
@@ -313,10 +313,10 @@ internal static class NodeFilters
     }
 
     /// <summary>The node has the ability, or the tasks do not need it.</summary>
-    private static bool Can(AgentAbilities ability, SpecialNodes group, Candidate candidate) =>
+    private static bool Can(AgentAbilities ability, GroupNodes group, Candidate candidate) =>
         (group.Request.Needs & ability & ~candidate.Node.Description.Abilities) == 0;
 
-    private static bool HasPortsFree(SpecialNodes group, Candidate candidate)
+    private static bool HasPortsFree(GroupNodes group, Candidate candidate)
     {
         foreach (var port in group.Request.Ports)
             if (!candidate.Usage.IsFree(port) || group.Networks.IsGatewayPort(port, candidate.Node))
@@ -325,11 +325,11 @@ internal static class NodeFilters
             || Grants.TryChoosePorts(group, candidate.Node, candidate.Usage, 0, out _);
     }
 
-    private static bool IsBelowMaxReplicas(SpecialNodes group, Candidate candidate) =>
+    private static bool IsBelowMaxReplicas(GroupNodes group, Candidate candidate) =>
         group.Request.MaxReplicasPerNode == 0
         || (ulong)group.TasksOn(candidate) < group.Request.MaxReplicasPerNode;
 
-    private static bool HasSlot(SpecialNodes group, Candidate candidate) => candidate.Usage.Tasks < candidate.Slots;
+    private static bool HasSlot(GroupNodes group, Candidate candidate) => candidate.Usage.Tasks < candidate.Slots;
 
     private static ImmutableArray<NodeFilter> Of(FilterScope scope) => [.. All.Where(filter => filter.Scope == scope)];
 

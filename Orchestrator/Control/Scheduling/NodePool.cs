@@ -22,7 +22,7 @@ internal sealed class NodePool
     private int _epoch;
 
     /// <param name="group">the first group that uses the pool</param>
-    public NodePool(SpecialNodes group, CandidateTable table)
+    public NodePool(GroupNodes group, CandidateTable table)
     {
         (_request, _table, _seen) = (group.Request, table, table.Journal.Count);
         (_epoch, _seenLoads) = (table.Loads.Epoch, table.Loads.Changes.Count);
@@ -66,7 +66,7 @@ internal sealed class NodePool
     }
 
     /// <summary>Applies all node changes since the last call.</summary>
-    public void CatchUp(SpecialNodes group)
+    public void CatchUp(GroupNodes group)
     {
         if (_request.Demand is not null && _table.Journal.Count - _seen > _table.Count)
             ReevaluateAll(group);
@@ -90,7 +90,7 @@ internal sealed class NodePool
     }
 
     /// <summary>Returns the parked nodes that still have capacity to their heaps.</summary>
-    public void Restore(SpecialNodes group)
+    public void Restore(GroupNodes group)
     {
         foreach (var node in _parked)
             if (_positions[node] == RankedNodes.Nowhere && NodeFilters.Room.PassAll(group, _table[node]))
@@ -118,7 +118,7 @@ internal sealed class NodePool
     }
 
     /// <summary>For a pool that was not used while the journal grew longer than the table.</summary>
-    private void ReevaluateAll(SpecialNodes group)
+    private void ReevaluateAll(GroupNodes group)
     {
         for (; _seen < _table.Journal.Count; _seen++)
         {
@@ -133,7 +133,7 @@ internal sealed class NodePool
     }
 
     /// <summary>Handles a change of the node itself, as opposed to its usage.</summary>
-    private void Replace(SpecialNodes group, Candidate candidate)
+    private void Replace(GroupNodes group, Candidate candidate)
     {
         if (_positions[candidate.Index] != RankedNodes.Nowhere)
             _leaves[candidate.Index]!.Nodes.Remove(candidate.Index);
@@ -142,7 +142,7 @@ internal sealed class NodePool
             Reevaluate(group, candidate);
     }
 
-    private void Reevaluate(SpecialNodes group, Candidate candidate)
+    private void Reevaluate(GroupNodes group, Candidate candidate)
     {
         var nodes = _leaves[candidate.Index]!.Nodes;
         var isInHeap = _positions[candidate.Index] != RankedNodes.Nowhere;

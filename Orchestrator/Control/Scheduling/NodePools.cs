@@ -15,7 +15,7 @@ internal sealed class NodePools(CandidateTable table)
 
     public CandidateTable Table => table;
 
-    public NodePool For(SpecialNodes group)
+    public NodePool For(GroupNodes group)
     {
         var key = group.Request.PoolKey;
         if (_pools.TryGetValue(key, out var pool))

@@ -16,7 +16,7 @@ internal sealed record ParsedConstraints(ImmutableArray<Constraint?> Hard, Immut
 
     public static ParsedConstraints Of(ServiceSpec spec)
     {
-        var carried = AffinityCarriers.ConstraintsOf(spec);
+        var carried = PlacementLabels.ConstraintsOf(spec);
         if (carried.IsEmpty && spec.Template.Placement is null or { Constraints.IsEmpty: true })
             return None;
         var hard = ImmutableArray.CreateBuilder<Constraint?>();

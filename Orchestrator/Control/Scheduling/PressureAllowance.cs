@@ -5,15 +5,15 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// A node that is short of memory or disk space takes only the replacements of its own tasks that no other node can
-/// run. Without that exception, a single node or the node of a database could neither restart nor update its tasks.
+/// A node under memory or disk pressure accepts only replacements of its own tasks that no other node can run.
+/// Without that exception, a single node or a database's node could neither restart nor update its tasks.
 /// </summary>
 internal sealed class PressureAllowance(StateSnapshot state, CandidateTable table)
 {
     /// <summary>A replacement may itself be replaced while it waits for a node.</summary>
     private const int MaxChain = 8;
 
-    /// <summary>By node id: how many tasks of the service may be there.</summary>
+    /// <summary>The maximum number of the service's tasks, by node ID.</summary>
     private Dictionary<string, int>? _limits;
 
     public static NodeFilter Disk { get; } = new(
@@ -37,10 +37,10 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
             "free memory on the node, or lower its --min-free-memory"),
     };
 
-    private bool Admits(SpecialNodes group, Candidate candidate) =>
+    private bool Admits(GroupNodes group, Candidate candidate) =>
         group.TasksOn(candidate) < (_limits ??= LimitsOf(group)).GetValueOrDefault(candidate.Node.Key);
 
-    private Dictionary<string, int> LimitsOf(SpecialNodes group)
+    private Dictionary<string, int> LimitsOf(GroupNodes group)
     {
         var limits = new Dictionary<string, int>(StringComparer.Ordinal);
         bool? hasAlternative = null;
@@ -61,11 +61,11 @@ internal sealed class PressureAllowance(StateSnapshot state, CandidateTable tabl
         return task;
     }
 
-    private bool IsBound(ServiceTask task, NodeId node, SpecialNodes group) =>
+    private bool IsBound(ServiceTask task, NodeId node, GroupNodes group) =>
         task.OnlyNode is not null || !group.Request.Dependencies.IsEmpty
         || LocalData.KindOn(state, task, node) == LocalDataKind.Bound;
 
-    private bool HasAlternative(SpecialNodes group)
+    private bool HasAlternative(GroupNodes group)
     {
         foreach (var candidate in table.All)
             if (candidate is { IsUnderMemoryPressure: false, IsDiskFull: false }

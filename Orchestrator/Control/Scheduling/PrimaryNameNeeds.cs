@@ -2,10 +2,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>An older node would send its tasks' queries for <c>primary.SERVICE</c> to upstream servers. Pure.</summary>
+/// <summary>Avoids older nodes, which would forward DNS queries for <c>primary.SERVICE</c> upstream. Pure.</summary>
 internal static class PrimaryNameNeeds
 {
-    /// <param name="networks">of the task</param>
+    /// <param name="networks">the task's networks</param>
     public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
         foreach (var network in networks)

@@ -1,7 +1,7 @@
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Places a group's tasks on eligible nodes uniformly at random.</summary>
-internal sealed class RandomPlacement(SpecialNodes group, CandidateTable table, ulong seed)
+internal sealed class RandomPlacement(GroupNodes group, CandidateTable table, ulong seed)
 {
     private List<Candidate> _tied = [];
     private ulong _draws;

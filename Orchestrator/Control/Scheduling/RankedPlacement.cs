@@ -9,14 +9,14 @@ namespace Orchestrator.Control.Scheduling;
 /// </remarks>
 internal sealed class RankedPlacement
 {
-    private readonly SpecialNodes _group;
+    private readonly GroupNodes _group;
     private readonly NodePool _pool;
     private readonly CandidateTable _table;
 
     /// <summary>An upper bound on the pool's unknown nodes. At 0 the pool is not searched.</summary>
     private int _unknown = int.MaxValue;
 
-    public RankedPlacement(SpecialNodes group, NodePool pool, CandidateTable table)
+    public RankedPlacement(GroupNodes group, NodePool pool, CandidateTable table)
     {
         (_group, _pool, _table) = (group, pool, table);
         pool.CatchUp(group);
@@ -77,7 +77,7 @@ internal sealed class RankedPlacement
         return unknown is { } rank && rank.CompareTo(known) < 0 ? rank : known;
     }
 
-    /// <summary>The leaf's best, which <see cref="BestOfLeaf"/> has brought to the front.</summary>
+    /// <summary>Removes and returns the leaf's best node. Call <see cref="BestOfLeaf"/> first.</summary>
     private Candidate Take(PlacementBranch leaf)
     {
         var isKnown = leaf.Known.TryPeek(out var known, out var rank);

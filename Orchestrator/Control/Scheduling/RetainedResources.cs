@@ -5,15 +5,15 @@ using Orchestrator.Control.Volumes;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Keeps the reservations and host ports of a task that an update or a volume hold has stopped, until its replacement
-/// is placed. They are derived from the state, and added to the table's usage for one decision.
+/// Keeps the reservations and host ports of a task stopped by an update, backup, restore or volume move, until its
+/// replacement is placed. They are derived from the state, and added to the table's usage for one decision.
 /// </summary>
 internal sealed class RetainedResources
 {
     private readonly StateSnapshot _state;
     private readonly CandidateTable _table;
 
-    /// <summary>By the service whose tasks may use them.</summary>
+    /// <summary>Keyed by the service whose tasks may use the resources.</summary>
     private readonly Dictionary<ServiceId, List<Retained>> _byService = [];
 
     private readonly List<Retained> _lent = [];
@@ -47,20 +47,19 @@ internal sealed class RetainedResources
         return null;
     }
 
-    /// <summary>Frees the resources of a service's replacements until the next call, so that they can be placed.
-    /// </summary>
+    /// <summary>Releases the resources retained for a service until the next call, so it can be placed.</summary>
     /// <param name="isDue">whether the replacement is about to be placed</param>
     public void LendTo(ServiceId service, Func<ServiceTask, bool> isDue)
     {
-        foreach (var one in _lent.Where(one => !_placed.Contains(one.For.Id)))
-            Count(one, true);
+        foreach (var entry in _lent.Where(entry => !_placed.Contains(entry.For.Id)))
+            Count(entry, true);
         _lent.Clear();
-        foreach (var one in _byService.GetValueOrDefault(service) ?? [])
+        foreach (var entry in _byService.GetValueOrDefault(service) ?? [])
         {
-            if (!one.IsCounted || one.For.NodeId is not null || !isDue(one.For))
+            if (!entry.IsCounted || entry.For.NodeId is not null || !isDue(entry.For))
                 continue;
-            Count(one, false);
-            _lent.Add(one);
+            Count(entry, false);
+            _lent.Add(entry);
         }
     }
 
@@ -71,11 +70,11 @@ internal sealed class RetainedResources
     }
 
     /// <summary>A stopped task still counts for its service's limit per node and its anti-affinity.</summary>
-    public void AddClaimsTo(SpecialNodes group)
+    public void AddClaimsTo(GroupNodes group)
     {
         if (_byService.TryGetValue(group.Request.Service, out var all))
-            foreach (var one in all.Where(one => one.IsCounted && one.For.ServiceId == group.Request.Service))
-                group.AddClaim(one.Node);
+            foreach (var entry in all.Where(entry => entry.IsCounted && entry.For.ServiceId == group.Request.Service))
+                group.AddClaim(entry.Node);
     }
 
     private void Read()
@@ -99,8 +98,8 @@ internal sealed class RetainedResources
     }
 
     /// <summary>
-    /// A trial of the switch counts the moving tasks itself. Its state has no held source, although the move's phase is
-    /// unchanged.
+    /// False while the move's switch to the target is being simulated: that simulation counts the moving tasks itself.
+    /// In its state the source volume is no longer reserved, although the move's phase is unchanged.
     /// </summary>
     private bool IsInterrupting(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(
@@ -109,7 +108,7 @@ internal sealed class RetainedResources
     private VolumeMove? MoveOf(List<VolumeMove> moves, ServiceTask task) => moves.Find(move => IsMovedBy(move, task));
 
     private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
-        && AvailabilityGate.WithOwners(_state, task).SelectMany(one => VolumeMounts.Of(_state, one))
+        && AvailabilityGate.WithOwners(_state, task).SelectMany(entry => VolumeMounts.Of(_state, entry))
             .Any(mount => move.Volumes.Contains(mount.Name));
 
     private void Add(ServiceTask task, ServiceTask stopped, NodeId? id)
@@ -119,17 +118,17 @@ internal sealed class RetainedResources
             return;
         var retained = new Retained(task, stopped, node);
         Count(retained, true);
-        // A sharer's resources must not keep out the task that it waits for.
+        // Resources kept for a task that shares another task's network or volumes must not block that other task.
         foreach (var owner in AvailabilityGate.WithOwners(_state, stopped))
             if (!_byService.TryAdd(owner.ServiceId, [retained]))
                 _byService[owner.ServiceId].Add(retained);
     }
 
-    private void Count(Retained one, bool isCounted)
+    private void Count(Retained entry, bool isCounted)
     {
-        one.IsCounted = isCounted;
-        one.Node.Usage = one.Node.Usage.WithTask(_state.SpecOf(one.Stopped), one.Stopped, isCounted ? +1 : -1);
-        _table.Journal.Add(one.Node.Index);
+        entry.IsCounted = isCounted;
+        entry.Node.Usage = entry.Node.Usage.WithTask(_state.SpecOf(entry.Stopped), entry.Stopped, isCounted ? +1 : -1);
+        _table.Journal.Add(entry.Node.Index);
     }
 
     /// <param name="For">the replacement, or the moving task itself until it has ended</param>

@@ -10,9 +10,9 @@ namespace Orchestrator.Control.Scheduling;
 internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
 {
     private readonly GatewayPlacement _gateway = GatewayPorts.PlacementOf(state);
-    private ImmutableArray<Node>? _open;
+    private ImmutableArray<Node>? _unencrypted;
 
-    public ImmutableArray<Node> Open => _open ??= OpenNodes.Of(state);
+    public ImmutableArray<Node> Open => _unencrypted ??= NoEncryption.Of(state);
 
     /// <summary>The first of the networks that has no address left.</summary>
     public SwarmNetwork? FirstFull(ImmutableArray<SwarmNetwork> networks)
@@ -25,7 +25,7 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
 
     public string RemedyFor(SwarmNetwork full) => NetworkGrowth.RemedyFor(state, full);
 
-    /// <summary>An address on each network, for one task.</summary>
+    /// <summary>Allocates one task's address on each network.</summary>
     public ImmutableArray<NetworkAddress> Take(ImmutableArray<SwarmNetwork> networks) =>
         [.. networks.Select(addresses.Take)];
 

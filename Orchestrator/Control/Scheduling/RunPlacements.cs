@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>What a run has placed so far.</summary>
+/// <summary>The placements of the current scheduling run.</summary>
 internal sealed class RunPlacements
 {
     private readonly List<(ServiceTask Task, int Node)> _all = [];
@@ -27,7 +27,7 @@ internal sealed class RunPlacements
             yield return this[at];
     }
 
-    /// <summary>On demand: a run of new services without affinities never looks one up.</summary>
+    /// <summary>Indexed lazily: a run of new services without affinities needs no lookups.</summary>
     private void UpdateIndex()
     {
         for (var at = _previous.Count; at < _all.Count; at++)

@@ -20,7 +20,7 @@ public sealed class SchedulingController : IController
 
     private const int AttemptBytes = 16;
 
-    /// <summary>The id of a network, and the longest addresses of both families.</summary>
+    /// <summary>A network ID, and the longest IPv4 and IPv6 addresses.</summary>
     private const int AddressBytes = 90;
 
     /// <summary>A concurrent change to any one node rejects the whole part.</summary>
@@ -32,7 +32,7 @@ public sealed class SchedulingController : IController
     private readonly Scheduler _scheduler = new() { StackDelay = TimeSpan.FromSeconds(2) };
 
     /// <summary>The events since the last decision. Initially unknown, so all are assumed.</summary>
-    private WakeEvents _happened = WakeEvents.All;
+    private WakeEvents _events = WakeEvents.All;
 
     private StateSnapshot _decidedOn = StateSnapshot.Empty;
     private ImmutableArray<Placed> _lastPlaced = [];
@@ -49,7 +49,7 @@ public sealed class SchedulingController : IController
             return [];
         if (change.Keys is not { } keys)
         {
-            _happened = WakeEvents.All;
+            _events = WakeEvents.All;
             return [Pending];
         }
         var isNew = false;
@@ -59,30 +59,30 @@ public sealed class SchedulingController : IController
             {
                 var (task, old) = (change.Snapshot.Task(new(key.Key)), before.Task(new(key.Key)));
                 isNew |= SchedulingEvents.StartsWaiting(task, old);
-                _happened |= SchedulingEvents.OfTask(task, old);
+                _events |= SchedulingEvents.OfTask(task, old);
             }
             else
-                _happened |= SchedulingEvents.Of(key, change.Snapshot, before);
+                _events |= SchedulingEvents.Of(key, change.Snapshot, before);
             // A change may have been reverted between the snapshots, so also compare with the last decision's state.
             if (_decidedOn.Index > before.Index)
-                _happened |= SchedulingEvents.Of(key, change.Snapshot, _decidedOn);
+                _events |= SchedulingEvents.Of(key, change.Snapshot, _decidedOn);
             if (SchedulingEvents.IsRelabelled(key, change.Snapshot, before))
                 isNew |= _scheduler.Forget(new ServiceId(key.Key));
         }
-        return isNew || (_happened & _scheduler.Awaited) != 0 ? [Pending] : [];
+        return isNew || (_events & _scheduler.Awaited) != 0 ? [Pending] : [];
     }
 
     public ControllerDecision Decide(ReconcileContext context, string key)
     {
         // Uncommitted placements held capacity for which other tasks may have been refused.
         if (!_lastPlaced.All(placed => context.State.Task(placed.Task.Id)?.NodeId == placed.Node.Id))
-            _happened = WakeEvents.All;
+            _events = WakeEvents.All;
         var decision = _scheduler.Decide(
-            context.State, context.Now, seed: context.State.Index, _happened, usage: context.Usage);
-        (_happened, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
+            context.State, context.Now, seed: context.State.Index, _events, usage: context.Usage);
+        (_events, _decidedOn, _lastPlaced) = (WakeEvents.None, context.State, decision.Placed);
         var placed = InParts(decision.Placed).Select(part => Assign(part, context.Now));
-        var preempted = decision.Preempted.Select(made => Evict(made, RefusalOf(made.For, decision), context.Now));
-        var preemptors = decision.Preempted.Select(made => made.For.Id).ToHashSet();
+        var preempted = decision.Preempted.Select(item => Evict(item, RefusalOf(item.For, decision), context.Now));
+        var preemptors = decision.Preempted.Select(item => item.For.Id).ToHashSet();
         var refused = decision.Refused
             .Where(refusal => (refusal.Task.Status.Error != refusal.Reason
                 || refusal.Task.Nomination != refusal.Nomination) && !preemptors.Contains(refusal.Task.Id))
@@ -127,20 +127,20 @@ public sealed class SchedulingController : IController
             Meta = placed.Task.Meta.Touched(now),
             Status = status,
         }));
-        // Of a volume that several tasks share, the row with the most slots is the newest.
+        // If several tasks share a volume, the row with the most slots is the newest.
         var volumes = part.Where(placed => !placed.Volumes.IsEmpty).SelectMany(placed => placed.Volumes)
             .GroupBy(volume => volume.Key).Select(rows => VolumeDraft.ChangeOf(rows.MaxBy(row => row.Slots.Length)!));
         return new Transaction { Changes = [.. nodes, .. volumes, .. tasks] };
     }
 
     /// <summary>Commits only if the pending task and the node are unchanged.</summary>
-    private static Transaction Evict(Preempted made, Refused refused, DateTimeOffset now) => new()
+    private static Transaction Evict(Preempted item, Refused refused, DateTimeOffset now) => new()
     {
         Changes =
         [
-            Change.Require(made.Node),
+            Change.Require(item.Node),
             WithReason(refused, now),
-            .. made.Victims.Select(Change.Update),
+            .. item.Victims.Select(Change.Update),
         ],
     };
 

@@ -32,17 +32,17 @@ internal static class SchedulingEvents
         _ => WakeEvents.None,
     };
 
-    public static bool StartsWaiting(ServiceTask? task, ServiceTask? old) => Waits(task) && !Waits(old);
+    public static bool StartsWaiting(ServiceTask? task, ServiceTask? old) => IsPending(task) && !IsPending(old);
 
     /// <summary>
     /// A new name or label may satisfy another task's affinity. A changed priority may allow preemption.
     /// </summary>
     private static WakeEvents OfService(Service? service, Service? old)
     {
-        var happened = Releases(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
+        var events = Releases(old, service) ? WakeEvents.TaskEnds : WakeEvents.None;
         if (!LabelsDiffer(service, old))
-            return happened;
-        return LevelOf(service) == LevelOf(old) ? happened | WakeEvents.TaskPlaced : WakeEvents.All;
+            return events;
+        return LevelOf(service) == LevelOf(old) ? events | WakeEvents.TaskPlaced : WakeEvents.All;
     }
 
     /// <summary>Whether the service has released a virtual IP or a cluster-wide port.</summary>
@@ -67,28 +67,28 @@ internal static class SchedulingEvents
 
     public static WakeEvents OfTask(ServiceTask? task, ServiceTask? old)
     {
-        var happened = WakeEvents.None;
+        var events = WakeEvents.None;
         // The task may have been both assigned and finished since the previous snapshot.
-        if (!Holds(task) && (Holds(old) || (Waits(old) && task is not { NodeId: null })))
-            happened |= WakeEvents.TaskEnds;
+        if (!HoldsResources(task) && (HoldsResources(old) || (IsPending(old) && task is not { NodeId: null })))
+            events |= WakeEvents.TaskEnds;
         // Dependent tasks are retried when this one is assigned, or otherwise stops being pending.
-        if ((task?.NodeId is not null && task.NodeId != old?.NodeId) || (Waits(old) && !Waits(task)))
-            happened |= WakeEvents.TaskPlaced;
+        if ((task?.NodeId is not null && task.NodeId != old?.NodeId) || (IsPending(old) && !IsPending(task)))
+            events |= WakeEvents.TaskPlaced;
         // A task that shares this one is not placed while it is suspended.
         if (old?.Suspension is not null && task?.Suspension is null)
-            happened |= WakeEvents.TaskPlaced;
+            events |= WakeEvents.TaskPlaced;
         if (task is not null && old is not null && (task.Nomination != old.Nomination || task.Eviction != old.Eviction
             || ReservationTable.IsLeaving(task) != ReservationTable.IsLeaving(old)))
-            happened |= WakeEvents.Queues;
-        return happened;
+            events |= WakeEvents.Queues;
+        return events;
     }
 
     private static QueueSettings? QueueOf(ChangedKey key, StateSnapshot state) =>
         state.All(StoredKinds.Namespaces).GetValueOrDefault(key.Key)?.Queue;
 
-    private static bool Holds(ServiceTask? task) => task is not null && TaskTable.HoldsNode(task);
+    private static bool HoldsResources(ServiceTask? task) => task is not null && TaskTable.HoldsNode(task);
 
-    private static bool Waits(ServiceTask? task) => task is not null && TaskTable.IsUnplaced(task);
+    private static bool IsPending(ServiceTask? task) => task is not null && TaskTable.IsUnplaced(task);
 
     private static WakeEvents OfNode(Node? node, Node? old)
     {
@@ -99,32 +99,32 @@ internal static class SchedulingEvents
         var (current, previous) = (node.Description, old.Description);
         if (current.Abilities != previous.Abilities)
             return WakeEvents.All; // the node was upgraded
-        var happened = WakeEvents.None;
+        var events = WakeEvents.None;
         if (!Same(current.Resources, previous.Resources) || !Same(current.Reserved, previous.Reserved))
-            happened |= WakeEvents.Capacity;
+            events |= WakeEvents.Capacity;
         if (node.TakesTasks != old.TakesTasks || QueueShares.IsCounted(node) != QueueShares.IsCounted(old))
-            happened |= WakeEvents.Queues;
+            events |= WakeEvents.Queues;
         if (AttributesDiffer(node, old))
-            happened |= WakeEvents.NodeLabels;
+            events |= WakeEvents.NodeLabels;
         if (!current.Images.SequenceEqual(previous.Images) || !current.Plugins.SequenceEqual(previous.Plugins))
-            happened |= WakeEvents.NodeContent;
+            events |= WakeEvents.NodeContent;
         if (current.Networking != previous.Networking || node.Number != old.Number
             || node.IsDown != old.IsDown)
-            happened |= WakeEvents.NodeNetworks;
+            events |= WakeEvents.NodeNetworks;
         if (node.Status.State != old.Status.State || node.Spec.Availability != old.Spec.Availability
             || current.Volumes?.IsFromBackup != previous.Volumes?.IsFromBackup
             || !(current.Volumes?.Volumes ?? []).SequenceEqual(previous.Volumes?.Volumes ?? []))
-            happened |= WakeEvents.Volumes;
-        return happened;
+            events |= WakeEvents.Volumes;
+        return events;
     }
 
     /// <summary>Whether a change to the node may affect its eligibility for tasks.</summary>
     public static bool MayChangeFit(Node node, Node old) =>
         AttributesDiffer(node, old) || node.TakesTasks != old.TakesTasks;
 
-    private static bool Same(NodeResources one, NodeResources other) =>
-        one.NanoCpus == other.NanoCpus && one.MemoryBytes == other.MemoryBytes
-        && one.Generic.SequenceEqual(other.Generic);
+    private static bool Same(NodeResources first, NodeResources other) =>
+        first.NanoCpus == other.NanoCpus && first.MemoryBytes == other.MemoryBytes
+        && first.Generic.SequenceEqual(other.Generic);
 
     /// <summary>Compares all attributes that a constraint can reference.</summary>
     private static bool AttributesDiffer(Node node, Node old) =>

@@ -32,7 +32,7 @@ internal sealed class SchedulingRequest
         Networks = state.NetworksOf(spec);
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
-        HasPodFieldsInFiles = TemplatedFiles.HavePodFields(state, spec.Template);
+        HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
         Needs = OptionRules.RequiredAbilities(spec, current) | AbilitiesFor(spec, state);
         Restrictions = spec.Restrictions | current.Restrictions;
         Needs |= SecurityFilters.RequiredAbilities(spec, Restrictions);
@@ -63,7 +63,7 @@ internal sealed class SchedulingRequest
 
     public SchedulingStrategy Strategy { get; }
 
-    /// <summary>Only for the usage strategy. <see cref="SpecialNodes"/> sets it from the run's snapshot.</summary>
+    /// <summary>Only for the usage strategy. <see cref="GroupNodes"/> sets it from the run's snapshot.</summary>
     public TaskDemand? Demand { get; set; }
 
     /// <summary>How many tasks the service runs at once.</summary>

@@ -11,7 +11,7 @@ internal sealed class SchedulingRun(
     StateSnapshot state, RunNetworks networks, NodePools pools, DateTimeOffset now, ulong seed)
 {
     private readonly CandidateTable _table = pools.Table;
-    private readonly Neighbours _neighbours = new(state, pools.Table);
+    private readonly Colocation _neighbours = new(state, pools.Table);
     private readonly Preemptions _preemptions = new(state, pools.Table, now);
     private readonly Dictionary<TaskId, Nomination> _nominations = [];
     private readonly Dictionary<int, string> _refused = [];
@@ -76,7 +76,7 @@ internal sealed class SchedulingRun(
         Array.Resize(ref _nodes, tasks.Length);
         var needed = batch.Request.Dependencies.IsEmpty ? null : _neighbours.NeededBy(batch.Request);
         var group = batch.IsWholeService
-            ? new SpecialNodes(batch.Request, _table, _neighbours, networks)
+            ? new GroupNodes(batch.Request, _table, _neighbours, networks)
             : StandingOf(batch.Request);
         if (tasks[batch.From].OnlyNode is not null)
             return PlaceEachOnItsNode(tasks, batch, group, needed);
@@ -102,7 +102,7 @@ internal sealed class SchedulingRun(
 
     /// <summary>Tasks with data are placed first, so that the others are spread around them.</summary>
     private WakeEvents PlaceWithData(
-        ServiceTask[] tasks, TaskGroup batch, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+        ServiceTask[] tasks, TaskGroup batch, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {
         if (Volumes.HasNewVolume(tasks[batch.From]) && WaitsForStack(batch.Request.Spec))
             return WakeEvents.None;
@@ -134,7 +134,7 @@ internal sealed class SchedulingRun(
     /// <summary>Places the task on a node that has its data, or keeps it pending for such a node.</summary>
     /// <returns>false if the task may go to any node</returns>
     private bool DecideByData(
-        ServiceTask[] tasks, int at, Priority priority, SpecialNodes group, IReadOnlySet<ServiceId>? needed,
+        ServiceTask[] tasks, int at, Priority priority, GroupNodes group, IReadOnlySet<ServiceId>? needed,
         ref WakeEvents wakes)
     {
         var data = group.Data = Volumes.Locate(tasks[at]);
@@ -157,14 +157,14 @@ internal sealed class SchedulingRun(
         else if (nodes.FirstOrDefault(node => IsFreeSoon(node, tasks[at], group)) is { } last)
         {
             wakes = WakeEvents.All;
-            _refused.Add(at, RefusalReason.OnItsNode(group, last).Text);
+            _refused.Add(at, RefusalReason.ForPinnedTask(group, last).Text);
         }
         group.Data = DataLocation.Anywhere;
         return _nodes[at] is not null || _refused.ContainsKey(at);
     }
 
     /// <summary>The node passes all filters. A task that may return to its volume's node skips two of them.</summary>
-    private bool Accepts(Candidate node, ServiceTask task, SpecialNodes group) =>
+    private bool Accepts(Candidate node, ServiceTask task, GroupNodes group) =>
         NodeFilters.All.FirstRefusal(group, node) is not { } refusal
         || (IsWaivedOnReturn(refusal) && VolumeDrains.MayReturn(state, node.Node, task)
             && NodeFilters.All.RemoveAll(IsWaivedOnReturn).PassAll(group, node));
@@ -174,7 +174,7 @@ internal sealed class SchedulingRun(
     /// <summary>
     /// Whether to wait for the slot's last node: it has only missed a heartbeat, or the task's predecessor blocks it.
     /// </summary>
-    private bool IsFreeSoon(Candidate node, ServiceTask task, SpecialNodes group)
+    private bool IsFreeSoon(Candidate node, ServiceTask task, GroupNodes group)
     {
         if (Volumes.LastRunOf(task)?.Eviction is not null || Volumes.LastNodeOf(task) != node.Node.Id)
             return false;
@@ -195,7 +195,7 @@ internal sealed class SchedulingRun(
 
     /// <summary>Places tasks that are each bound to one node, and so are rejected independently.</summary>
     private WakeEvents PlaceEachOnItsNode(
-        ServiceTask[] tasks, TaskGroup batch, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+        ServiceTask[] tasks, TaskGroup batch, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {
         var wakes = WakeEvents.None;
         for (var next = batch.From; next < batch.To; next++)
@@ -214,7 +214,7 @@ internal sealed class SchedulingRun(
                 Record(tasks, next, node, group, needed);
                 continue;
             }
-            var reason = RefusalReason.OnItsNode(group, node);
+            var reason = RefusalReason.ForPinnedTask(group, node);
             wakes |= reason.Wakes | WakeEvents.Volumes; // the end of a restore makes its task preemptible
             // A task whose node was removed preempts nothing.
             if (node is null)
@@ -227,7 +227,7 @@ internal sealed class SchedulingRun(
 
     /// <param name="needed">the services that the group depends on; null if none</param>
     private void Record(
-        ServiceTask[] tasks, int at, Candidate node, SpecialNodes group, IReadOnlySet<ServiceId>? needed)
+        ServiceTask[] tasks, int at, Candidate node, GroupNodes group, IReadOnlySet<ServiceId>? needed)
     {
         _nodes[at] = node;
         Retained.NotePlaced(tasks[at]);
@@ -243,13 +243,13 @@ internal sealed class SchedulingRun(
     }
 
     /// <summary>Checks the cluster-scoped filters, which give the same result for any node.</summary>
-    private bool IsPossible(SpecialNodes group) =>
+    private bool IsPossible(GroupNodes group) =>
         _table.Count > 0 && NodeFilters.Cluster.PassAll(group, _table[0]);
 
     /// <summary>Refuses tasks that fit nowhere, and preempts others for them if they may.</summary>
     /// <param name="only">the node that they must go to; null for any</param>
     private void Block(
-        ServiceTask[] tasks, int[] indexes, Priority priority, SpecialNodes group, string reason,
+        ServiceTask[] tasks, int[] indexes, Priority priority, GroupNodes group, string reason,
         Candidate? only = null)
     {
         foreach (var at in indexes)
@@ -292,9 +292,9 @@ internal sealed class SchedulingRun(
     }
 
     /// <summary>The group's per-node state, including this run's placements and the capacity kept for it.</summary>
-    public SpecialNodes StandingOf(SchedulingRequest request)
+    public GroupNodes StandingOf(SchedulingRequest request)
     {
-        var group = new SpecialNodes(request, _table, _neighbours, networks).Read(state, now);
+        var group = new GroupNodes(request, _table, _neighbours, networks).Read(state, now);
         foreach (var (_, node) in _neighbours.Placed.Of(request.Service))
             group.AddTasks(_table[node].Node.Key, 1);
         _preemptions.AddClaimsTo(group);
@@ -314,7 +314,7 @@ internal sealed class SchedulingRun(
         return old.Eviction is { Gentle: true } || old.Revision != task.Revision ? old.NodeId : null;
     }
 
-    private Func<Candidate?> PlacementOf(SpecialNodes group, TaskGroup batch)
+    private Func<Candidate?> PlacementOf(GroupNodes group, TaskGroup batch)
     {
         if (group.Request.Strategy == SchedulingStrategy.Random)
             return new RandomPlacement(group, _table, seed + ((ulong)batch.Earlier << 32)).PlaceNext;

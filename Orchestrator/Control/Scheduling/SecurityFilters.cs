@@ -56,7 +56,7 @@ internal static class SecurityFilters
             : AgentAbilities.Teams | NodeAllowances.RequiredBy(spec.Labels)
                 | (ServiceOptions.ServiceAccount.Of(spec).Length > 0 ? AgentAbilities.TaskFiles : 0);
 
-    private static AgentAbilities Denied(SpecialNodes group, Candidate candidate) =>
+    private static AgentAbilities Denied(GroupNodes group, Candidate candidate) =>
         group.Request.Needs & ~candidate.Node.Description.Abilities
         & (AgentAbilities.AllowsPrivileged | AgentAbilities.AllowsDevices | AgentAbilities.AllowsHostPid);
 

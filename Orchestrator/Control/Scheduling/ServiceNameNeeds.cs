@@ -3,12 +3,14 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>An older node would resolve a service name to a service of that name, or not at all. Pure.</summary>
+/// <summary>
+/// Keeps tasks off older nodes that lack support for service names, which are extra DNS names. Such a node would
+/// resolve the name to a service of that name, or not at all. Pure.
+/// </summary>
 internal static class ServiceNameNeeds
 {
     private const AgentAbilities SlotAbilities = AgentAbilities.ServiceNames | AgentAbilities.DataSafety;
 
-    /// <param name="networks">of the task</param>
     public static AgentAbilities Of(StateSnapshot state, ImmutableArray<SwarmNetwork> networks)
     {
         var needs = AgentAbilities.None;

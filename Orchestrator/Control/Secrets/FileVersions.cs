@@ -25,7 +25,7 @@ internal static class FileVersions
     /// </summary>
     /// <param name="present">the current version</param>
     /// <param name="next">a copy with a new ID and the changes applied</param>
-    public static ImmutableArray<Change> Succession(
+    public static ImmutableArray<Change> RotationChanges(
         StateSnapshot state, TaskFile present, TaskFile next, DateTimeOffset now)
     {
         TaskFile[] older = [.. Of(state, present)];
@@ -44,23 +44,23 @@ internal static class FileVersions
         StateSnapshot state, Service service, TaskFile[] older, FileId next, DateTimeOffset now)
     {
         // Rotation does not affect addresses or ports, so it needs no allocation and cannot be rejected.
-        return SpecReferences.FilesOf(service.Spec).Any(Follows)
+        return SpecReferences.FilesOf(service.Spec).Any(IsRotated)
             ? Revisions.Next(state, service, service with
             {
-                Spec = ServiceFiles.With(service.Spec, one => Follows(one) ? one with { Id = next } : one),
+                Spec = ServiceFiles.With(service.Spec, use => IsRotated(use) ? use with { Id = next } : use),
             }, UpdateState.Updating, Revisions.InProgress, now)
             : [];
 
-        bool Follows(FileReference one) => !one.IsPinned && older.Any(file => file.Id == one.Id);
+        bool IsRotated(FileReference use) => !use.IsPinned && older.Any(file => file.Id == use.Id);
     }
 
     /// <summary>Strips the versions, so that specs that differ only in versions compare equal.</summary>
     public static ServiceSpec Without(ServiceSpec spec) =>
-        ServiceFiles.With(spec, one => one with { Id = new FileId(one.Name) });
+        ServiceFiles.With(spec, use => use with { Id = new FileId(use.Name) });
 
     /// <summary>Deletes the old versions that only these revisions referenced.</summary>
     public static IEnumerable<Change> Expired(StateSnapshot state, ImmutableArray<ServiceRevision> gone) =>
-        Expired(state, gone.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(one => one.Id), gone);
+        Expired(state, gone.SelectMany(revision => SpecReferences.FilesOf(revision.Spec)).Select(use => use.Id), gone);
 
     /// <param name="released">the versions that the deleted revisions name</param>
     /// <param name="gone">revisions of services or stacks</param>

@@ -26,8 +26,8 @@ public static class ServiceFiles
         };
 
     public static IEnumerable<TaskFile> Of(StateSnapshot state, ServiceSpec spec) =>
-        Found(spec.Template.AllSecrets(), state.Secrets)
-            .Concat(Found(spec.Template.AllConfigs(), state.Configs)).OfType<TaskFile>();
+        Resolve(spec.Template.AllSecrets(), state.Secrets)
+            .Concat(Resolve(spec.Template.AllConfigs(), state.Configs)).OfType<TaskFile>();
 
     /// <summary>Both the ID and the name of each reference must match.</summary>
     /// <returns>a user-facing error that lists the missing ones; null if all exist</returns>
@@ -42,7 +42,7 @@ public static class ServiceFiles
             return null;
         string[] missing =
         [
-            .. named.Zip(Found(named, table)).Where(pair => pair.First.Name != pair.Second?.Name)
+            .. named.Zip(Resolve(named, table)).Where(pair => pair.First.Name != pair.Second?.Name)
                 .Select(pair => pair.First.Name).Distinct(),
         ];
         return missing.Length == 0
@@ -50,7 +50,7 @@ public static class ServiceFiles
             : $"{kind}{(missing.Length == 1 ? "" : "s")} not found: {string.Join(", ", missing)}";
     }
 
-    private static IEnumerable<TaskFile?> Found<T>(
+    private static IEnumerable<TaskFile?> Resolve<T>(
         ImmutableArray<FileReference> named, SortedMap<T> table) where T : TaskFile =>
-        named.Select(one => table.GetValueOrDefault(one.Id.Value));
+        named.Select(reference => table.GetValueOrDefault(reference.Id.Value));
 }

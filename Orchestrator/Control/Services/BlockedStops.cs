@@ -52,7 +52,9 @@ internal sealed class BlockedStops(StateSnapshot state)
         return reason;
     }
 
-    /// <summary>Only members wait by the clock. The end of such a wait changes a task, whose time then shows it.
+    /// <summary>
+    /// Only database cluster members have timed waits. A task changes when such a wait ends, so the latest change
+    /// serves as the current time.
     /// </summary>
     private AvailabilityGate GateOf(Service service) => MemberServices.IsCandidate(state, service)
         ? new(state, state.TasksOf(service.Id).Values.Select(task => task.Meta).Append(service.Meta)
@@ -63,7 +65,7 @@ internal sealed class BlockedStops(StateSnapshot state)
     {
         if (_rollouts.TryGetValue(service.Id, out var known))
             return known;
-        // The plan is only read, so it needs neither the time nor ids.
+        // The plan is only read, so it needs neither the time nor IDs.
         var plan = new TaskPlan(new(state, default, new(static _ => { })), service.Id);
         var progress = new UpdateProgress(plan, service);
         return _rollouts[service.Id] = new(progress, progress.Successors());

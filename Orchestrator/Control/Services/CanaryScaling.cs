@@ -10,23 +10,23 @@ internal static class CanaryScaling
         || service.UpdateStatus is { State: UpdateState.RollbackStarted }
         || (service.UpdateStatus is { State: UpdateState.Updating } && CanarySplit.IsRequested(service.Spec));
 
-    /// <param name="tasks">all wanted tasks, in the order in which their slots would usually be removed</param>
+    /// <param name="tasks">all tasks desired to run, in the order in which their slots would usually be removed</param>
     /// <param name="replicas">at least 1</param>
     public static HashSet<int> Surplus(Service service, IEnumerable<ServiceTask> tasks, int replicas)
     {
         var slots = tasks.GroupBy(task => task.Slot).Reverse()
             .OrderByDescending(slot => slot.Any(task => task.Status.Serves)).ToList();
         if (!CanarySplit.IsCanaryStage(service))
-            return After(replicas, slots.OrderByDescending(ServesNew));
+            return SlotsBeyond(replicas, slots.OrderByDescending(ServesNew));
         if (service.UpdateStatus!.HasFailed)
-            return After(replicas, slots.OrderByDescending(ServesOld));
+            return SlotsBeyond(replicas, slots.OrderByDescending(ServesOld));
 
         var old = slots.Where(slot => !slot.All(IsNew))
             .OrderByDescending(ServesOld).ThenByDescending(HasCanary).FirstOrDefault();
-        // A share of requests needs both revisions, so an old task stays in addition if the canaries fill the count.
+        // Traffic splitting needs both revisions, so one extra old task stays if the canaries fill all replicas.
         var needsExtra = old is not null && !HasCanary(old) && slots.Count(HasCanary) >= replicas
             && CanarySplit.IsRequested(service.Spec) && !Exclusiveness.IsOnePerSlot(service.Spec);
-        return After(
+        return SlotsBeyond(
             needsExtra ? replicas + 1 : replicas,
             slots.OrderByDescending(slot => slot == old).ThenByDescending(HasCanary));
 
@@ -39,6 +39,6 @@ internal static class CanaryScaling
         bool ServesOld(IEnumerable<ServiceTask> slot) => slot.Any(task => !IsNew(task) && task.Status.Serves);
     }
 
-    private static HashSet<int> After(int kept, IEnumerable<IGrouping<int, ServiceTask>> slots) =>
+    private static HashSet<int> SlotsBeyond(int kept, IEnumerable<IGrouping<int, ServiceTask>> slots) =>
         [.. slots.Skip(kept).Select(slot => slot.Key)];
 }

@@ -21,7 +21,7 @@ internal static class Coverage
     }
 
     /// <summary>Whether the run's task has finished on every eligible node, with any outcome.</summary>
-    public static bool IsThrough(TaskPlan plan, ServiceId service, JobRun run)
+    public static bool HasRunFinished(TaskPlan plan, ServiceId service, JobRun run)
     {
         var spec = plan.State.Revision(service, run.Template)!.Spec;
         var finished = plan.Wanted.Where(task => task.Run == run.Number && Restarts.IsLast(plan.State, task))

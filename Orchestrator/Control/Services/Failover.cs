@@ -4,15 +4,15 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Replaces the tasks of a node that is down, but gives each one up only when its replacement runs. Until then the task
-/// is on standby: still wanted in the store, and ignored by the other steps. If the node returns first, the slot has
-/// two wanted tasks and <see cref="Scaling.KeepOneInEach"/> keeps the one that runs.
+/// Replaces the tasks of a down node, but stops each one only when its replacement runs. Until then the task is on
+/// standby: still desired to run in the store, and ignored by the other steps. If the node returns first, the slot
+/// has two tasks and <see cref="Scaling.StopDuplicates"/> keeps the running one.
 /// </summary>
 internal static class Failover
 {
     public static void Apply(TaskPlan plan, UpdateProgress progress)
     {
-        ServiceTask[] lost = [.. plan.Wanted.Where(task => IsToReplace(plan, task))];
+        ServiceTask[] lost = [.. plan.Wanted.Where(task => NeedsReplacing(plan, task))];
         if (lost.Length == 0)
             return;
         var ids = lost.Select(task => task.Id).ToHashSet();
@@ -33,7 +33,7 @@ internal static class Failover
         }
     }
 
-    private static bool IsToReplace(TaskPlan plan, ServiceTask task) =>
+    private static bool NeedsReplacing(TaskPlan plan, ServiceTask task) =>
         task.OnlyNode is null && !task.Status.State.IsTerminal() && NodeFitness.IsLost(plan.State, task)
         && NodeFitness.MustLeave(plan, task);
 

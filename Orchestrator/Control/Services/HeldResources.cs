@@ -81,7 +81,7 @@ internal static class HeldResources
     {
         var ids = waiting.Select(task => task.Id).ToHashSet();
         var withDependents = stopped.Select(task => state.Task(task.Id)).OfType<ServiceTask>()
-            .SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task));
+            .SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task));
         var otherPending = state.TasksOf(waiting[0].ServiceId).Values
             .Where(task => TaskTable.IsUnplaced(task) && !ids.Contains(task.Id));
         var shutdowns = withDependents.Concat(otherPending)

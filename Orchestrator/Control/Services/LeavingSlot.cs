@@ -62,7 +62,7 @@ internal sealed record LeavingSlot(TaskSlot Key, ServiceTask Old, StopCause Caus
                select new LeavingSlot(key, old, progress.CauseOf(old)!.Value, successors.GetValueOrDefault(key)),
         ];
         var order = new Lazy<PrimaryLast>(() => OrderOf(plan, progress, slots));
-        var hasCanaryLimit = progress.RoomForCanary != long.MaxValue;
+        var hasCanaryLimit = progress.CanariesLeft != long.MaxValue;
         return Array.ConvertAll(
             slots, slot => slot with { Phase = slot.FindPhase(plan, order, blocking, hasCanaryLimit) });
     }

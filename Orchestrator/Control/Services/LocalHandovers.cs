@@ -4,15 +4,15 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Finds the handovers that one node can complete without a manager; see <see cref="ServiceTask.StartsAfter"/>. Pure;
-/// one instance for each decision.
+/// Finds replacements that a node can start by itself as soon as the old task on that node has stopped; see
+/// <see cref="ServiceTask.StartsAfter"/>. Pure; one instance for each decision.
 /// </summary>
 internal sealed class LocalHandovers(TaskPlan plan)
 {
     private ILookup<TaskSlot, ServiceTask> Unfinished => field ??=
         plan.Tasks.Where(task => !task.Status.State.IsTerminal()).ToLookup(task => task.Place);
 
-    /// <summary>The node has used its permission, so the desired state follows whatever has changed since.</summary>
+    /// <summary>The node has already started the task, so its desired state must follow regardless.</summary>
     public static bool HasStarted(ServiceTask task) =>
         task is { StartsAfter: not null, Status.State: TaskState.Starting or TaskState.Running };
 

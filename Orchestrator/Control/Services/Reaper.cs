@@ -35,16 +35,16 @@ internal static class Reaper
         // Failed tasks are more informative than tasks that were only replaced.
         var bestFirst = past.Take(1).Concat(past.Skip(1).OrderBy(task => HasFailed(task) ? 0 : 1));
         foreach (var old in bestFirst.Skip(limit - wanted.Count()))
-            if (IsHistory(old) && !IsNeededForReturn(plan, old, wanted)
-                && !MemberOutages.IsLastToHaveWorked(plan.State, old, slot))
+            if (IsHistory(old) && !IsStillNeeded(plan, old, wanted)
+                && !MemberOutages.IsLastWorkingTask(plan.State, old, slot))
                 plan.Delete(old);
     }
 
     /// <summary>
-    /// <see cref="VolumeDrains.MayReturn"/> and the scheduler's filter for memory pressure read the row until the
-    /// replacement is placed.
+    /// The old task's row is needed until its replacement is placed: <see cref="VolumeDrains.MayReturn"/> and the
+    /// scheduler's memory pressure filter read it.
     /// </summary>
-    private static bool IsNeededForReturn(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> wanted) =>
+    private static bool IsStillNeeded(TaskPlan plan, ServiceTask old, IEnumerable<ServiceTask> wanted) =>
         wanted.Any(task => task.NodeId is null && task.Restart?.Replaces == old.Id)
         && (wanted.Any(task => RetainedResources.PredecessorOf(plan.State, task)?.Id == old.Id)
             || (old.NodeId is { } id && plan.State.Node(id) is { } node && MemoryPressure.Of(node) is not null));

@@ -7,18 +7,18 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Stops removed services after their removed dependents, whichever client removes them in whichever order. The service
-/// is deleted at once, and its last revision gets a <see cref="DeferredStop"/>. Pure.
+/// Stops a removed service's tasks only after those of its removed dependents, regardless of the order of removal.
+/// The service is deleted at once, and its last revision gets a <see cref="DeferredStop"/>. Pure.
 /// </summary>
 internal static class RemovalOrder
 {
     /// <summary>Clients remove a stack's services one by one, so a dependent that still exists may be next.</summary>
     internal static readonly TimeSpan RequestWindow = TimeSpan.FromSeconds(5);
 
-    /// <summary>Beyond its grace period. A task that takes longer to stop is hung.</summary>
+    /// <summary>Added to a task's grace period. A task that takes longer to stop is hung.</summary>
     internal static readonly TimeSpan StopMargin = TimeSpan.FromSeconds(30);
 
-    /// <summary>The whole wait of one service.</summary>
+    /// <summary>The maximum time that one service waits.</summary>
     internal static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     /// <summary>The changes that remove a service.</summary>
@@ -33,7 +33,7 @@ internal static class RemovalOrder
             {
                 VirtualAddresses = service.VirtualAddresses, PrimaryAddresses = service.PrimaryAddresses,
             };
-        // The service must release its addresses before the revision can claim them.
+        // The service must release its addresses before the revision can reserve them.
         return [Change.Delete(service), Change.Update(last with { DeferredStop = stop })];
     }
 

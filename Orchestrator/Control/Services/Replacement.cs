@@ -2,7 +2,7 @@ using Orchestrator.Control.Nodes;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Replaces wanted tasks that ended, and those that have to leave their node.</summary>
+/// <summary>Replaces tasks that have ended but are desired to run, and tasks that must leave their node.</summary>
 internal static class Replacement
 {
     public static void Apply(TaskPlan plan, UpdateProgress progress)
@@ -19,7 +19,7 @@ internal static class Replacement
                 else
                     AfterEnd(plan, progress, task);
             }
-            else if (progress.IsGivenUp(task))
+            else if (progress.IsAbandonedTask(task))
             {
                 // The working template need not wait for the failed one's delay.
                 if (plan.TryStop(task, StopCause.Update))
@@ -60,11 +60,11 @@ internal static class Replacement
     /// <summary>
     /// Creates tasks for empty slots. Each starts after its predecessor has stopped and released ports and volumes.
     /// </summary>
-    public static void Fill(TaskPlan plan, IEnumerable<TaskSlot> places, ulong template)
+    public static void Fill(TaskPlan plan, IEnumerable<TaskSlot> slots, ulong template)
     {
         var stopping = plan.Tasks.Where(task => task.Desired > TaskState.Complete && task.Status.State.HoldsResources())
             .ToLookup(task => task.Place);
-        foreach (var place in places)
+        foreach (var place in slots)
             plan.Create(
                 place, template, stopping[place].FirstOrDefault() is { } former ? Move(former, plan.Now) : null);
     }

@@ -113,7 +113,7 @@ internal static class RollingUpdate
     private static void HandOver(TaskPlan plan, UpdateProgress progress, LeavingSlot slot)
     {
         var (old, successor) = (slot.Old, slot.Successor!);
-        if (progress.StaysBesideCanary(old) || progress.AwaitsProof(old, successor))
+        if (progress.StaysBesideCanary(old) || progress.AwaitsStability(old, successor))
             return;
         var hasTakenOver = successor.Status.CurrentState is TaskState.Running or TaskState.Complete;
         if (hasTakenOver || MayStopFirst(plan, progress, slot))

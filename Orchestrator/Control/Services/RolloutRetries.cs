@@ -19,7 +19,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
 
     private bool HasStablePod => _hasStablePod ??= plan.Wanted.Any(task => IsUpdated(task) && IsStable(task));
 
-    /// <summary>Canaries and other failure policies are the user's own choice of what a failure means.</summary>
+    /// <summary>Not with canaries or another failure policy: there the user has chosen how to treat failures.</summary>
     public static bool AppliesTo(Service service) => WorkloadUpdates.AppliesTo(service.Spec)
         && service.UpdateStatus is { State: UpdateState.Updating, Canary: 0 }
         && service.Spec.Update is null or { FailureAction: null or FailureAction.Pause, MaxFailureRatio: 0 };
@@ -44,7 +44,7 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
         return TaskEnds.HasFailed(task) || task.Status.State == TaskState.Complete ? task.Meta.UpdatedAt : null;
     }
 
-    /// <summary>The slot's retries have come to an end without a ready pod.</summary>
+    /// <summary>The slot has used up its retries without getting a ready pod.</summary>
     public bool IsExhausted(ServiceTask task, DateTimeOffset firstFailure) =>
         task is { Status.Serves: false, Suspension: null } && (Restarts.IsLast(plan.State, task)
             || HasPassed(firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));
@@ -57,10 +57,10 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
         return task.Status.Serves && HasPassed(since + monitor);
     }
 
-    private bool HasPassed(DateTimeOffset moment)
+    private bool HasPassed(DateTimeOffset time)
     {
-        if (moment > plan.Now)
-            plan.WakeAt(moment);
-        return moment <= plan.Now;
+        if (time > plan.Now)
+            plan.WakeAt(time);
+        return time <= plan.Now;
     }
 }

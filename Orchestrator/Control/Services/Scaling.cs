@@ -14,9 +14,9 @@ internal static class Scaling
     public static void Apply(TaskPlan plan, Service service, UpdateProgress progress)
     {
         var replicas = (int)Math.Min(plan.State.ReplicasOf(service), int.MaxValue);
-        if (IsEven(plan.Wanted, replicas))
+        if (IsAtScale(plan.Wanted, replicas))
             return;
-        KeepOneInEach(plan, progress);
+        StopDuplicates(plan, progress);
         var slots = plan.Wanted.GroupBy(task => task.Slot).ToDictionary(slot => slot.Key, slot => slot.ToArray());
         if (slots.Count < replicas)
             Grow(plan, progress.TemplateFor(null), [.. slots.Keys], Math.Min(replicas - slots.Count, MostAtOnce));
@@ -35,7 +35,7 @@ internal static class Scaling
         task => task is { Desired: TaskState.Remove, Status.State: >= TaskState.Starting }
             && RollingUpdate.IsStopping(plan.State, task));
 
-    /// <summary>The members of a database cluster, which have data or numbered host names, are 1 to N.</summary>
+    /// <summary>Replicas with data or numbered host names, as in a database cluster, must keep slots 1 to N.</summary>
     private static bool KeepsNumbers(TaskPlan plan, Service service) =>
         service.Spec.Template.Container.Hostname.Contains(".Task.Ordinal", StringComparison.Ordinal)
         || (VolumeFailover.Of(plan.State, service.Id) != FailoverPolicy.Always
@@ -50,14 +50,14 @@ internal static class Scaling
     }
 
     /// <summary>The common case: exactly one task per replica, each in its own slot.</summary>
-    private static bool IsEven(ImmutableArray<ServiceTask> wanted, int replicas) =>
+    private static bool IsAtScale(ImmutableArray<ServiceTask> wanted, int replicas) =>
         wanted.Length == replicas && wanted.Select(task => task.Slot).ToHashSet().Count == replicas;
 
     /// <summary>
     /// Keeps at most one leaving task and one other task per slot. Otherwise an update that supersedes another could
     /// leave three tasks in a slot.
     /// </summary>
-    public static void KeepOneInEach(TaskPlan plan, UpdateProgress progress)
+    public static void StopDuplicates(TaskPlan plan, UpdateProgress progress)
     {
         foreach (var slot in plan.Wanted
             .GroupBy(task => (progress.SlotOf(task), progress.IsLeaving(task)))
@@ -99,12 +99,12 @@ internal static class Scaling
             slots.Remove(primary.Slot);
         // All or none, because a gap in the slot numbers would remain if the service grew again meanwhile.
         if (slots.Count > 0)
-            plan.TryStop([.. plan.Tasks.Where(one => slots.Contains(one.Slot))], StopCause.ScaleDown, TaskState.Remove);
+            plan.TryStop([.. plan.Tasks.Where(t => slots.Contains(t.Slot))], StopCause.ScaleDown, TaskState.Remove);
     }
 
     /// <summary>
-    /// A primary hands its role over when it stops. Until then, the other removed members must have ended, so that
-    /// none of them gets the role, and a remaining one must be ready to take it.
+    /// A primary hands its role over when it stops. It waits until the other removed replicas have ended, so that none
+    /// of them gets the role, and until a remaining replica is ready to take it.
     /// </summary>
     private static ServiceTask? PrimaryAwaitingHandover(TaskPlan plan, HashSet<int> slots)
     {
@@ -123,12 +123,12 @@ internal static class Scaling
     /// </summary>
     private static IEnumerable<ServiceTask> Victims(Dictionary<int, ServiceTask[]> slots, int count)
     {
-        var copies = new Dictionary<NodeId, int>();
+        var perNode = new Dictionary<NodeId, int>();
         return slots
             .Select(slot => new { slot.Key, Tasks = slot.Value, Node = RunningOn(slot.Value) })
             .OrderByDescending(slot => HasPrimary(slot.Tasks)).ThenBy(slot => slot.Key)
             .Select(slot =>
-                new { slot.Key, slot.Tasks, Copy = slot.Node is { } node ? CountUp(copies, node) : int.MaxValue })
+                new { slot.Key, slot.Tasks, Copy = slot.Node is { } node ? CountUp(perNode, node) : int.MaxValue })
             .ToArray()
             .OrderByDescending(slot => slot.Copy)
             .ThenBy(slot => HasPrimary(slot.Tasks))
@@ -142,6 +142,6 @@ internal static class Scaling
     private static NodeId? RunningOn(ServiceTask[] slot) =>
         slot.FirstOrDefault(task => task.Status.State == TaskState.Running && task.NodeId is not null)?.NodeId;
 
-    private static int CountUp(Dictionary<NodeId, int> copies, NodeId node) =>
-        copies[node] = copies.GetValueOrDefault(node) + 1;
+    private static int CountUp(Dictionary<NodeId, int> perNode, NodeId node) =>
+        perNode[node] = perNode.GetValueOrDefault(node) + 1;
 }

@@ -53,12 +53,12 @@ public sealed class ServiceController : IController
             Restart = task.Restart,
         };
 
-    /// <summary>The global services, if the task ended on a drained node: their tasks may be the last there.</summary>
+    /// <summary>The global services, if the task ended on a drained node: their tasks leave that node last.</summary>
     private IReadOnlyCollection<string> LeavingAfter(string key, StateSnapshot now, StateSnapshot before)
     {
         if (_index.PerNode.Count == 0 || (now.Tasks.TryGetValue(key, out var task) && !task.Status.State.IsTerminal()))
             return [];
-        // Also for a task that the drain has kept: it ends before its volume has left the node.
+        // Includes a task that stayed during the drain: it ends before its volume has left the node.
         return (task ?? before.Tasks[key]).NodeId is { } id && now.Node(id)?.Spec.Availability == Availability.Drain
             ? _index.PerNode
             : [];

@@ -45,10 +45,10 @@ internal sealed class ServiceIndex
             return;
         if (service.Spec.Mode.IsPerNode)
             _perNode.Add(service.Key);
-        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
+        foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
         {
-            if (!_waiting.TryGetValue(after.Service, out var waiting))
-                _waiting.Add(after.Service, waiting = []);
+            if (!_waiting.TryGetValue(dependency.Service, out var waiting))
+                _waiting.Add(dependency.Service, waiting = []);
             waiting.Add(service.Key);
         }
     }
@@ -58,10 +58,10 @@ internal sealed class ServiceIndex
         if (service is null)
             return;
         _perNode.Remove(service.Key);
-        foreach (var after in ServiceOptions.DependsOn.Of(service.Spec))
-            if (_waiting.TryGetValue(after.Service, out var waiting) && waiting.Remove(service.Key)
+        foreach (var dependency in ServiceOptions.DependsOn.Of(service.Spec))
+            if (_waiting.TryGetValue(dependency.Service, out var waiting) && waiting.Remove(service.Key)
                 && waiting.Count == 0)
-                _waiting.Remove(after.Service);
+                _waiting.Remove(dependency.Service);
     }
 
     private HashSet<string> Named(string name) => _waiting.GetValueOrDefault(name) ?? [];

@@ -12,7 +12,7 @@ public static class ServiceReconciler
     {
         if (context.State.Service(id) is not { } service)
             return Removal.Decide(new TaskPlan(context, id), id);
-        return QuietService.Is(context.State, service, HistoryLimitOf(context.State))
+        return SteadyService.Is(context.State, service, HistoryLimitOf(context.State))
             ? Decision.Nothing
             : Reconcile(context, service);
     }
@@ -59,7 +59,7 @@ public static class ServiceReconciler
                 Scaling.Apply(plan, service, progress);
                 break;
             case ModeKind.Global:
-                Scaling.KeepOneInEach(plan, progress);
+                Scaling.StopDuplicates(plan, progress);
                 Coverage.Apply(plan, service.Id, run: 0, progress.TemplateFor(null));
                 Replacement.Apply(plan, progress);
                 break;

@@ -4,13 +4,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// The trial of a version that has a health check. Its tasks receive requests as soon as they are healthy. Until one of
-/// them has run for the length of the trial, the tasks that they replace keep running as standbys, which take over if
-/// the version crashes. Pure.
+/// The trial period of a new version that has a health check. New tasks receive requests as soon as they are healthy.
+/// Until one of them has run for the whole period, the old tasks keep running as standbys, which take over if the new
+/// version crashes. Pure.
 /// </summary>
 internal sealed class StandbyTrial
 {
-    /// <summary>The slots with a standby, as far as they do not count against the parallelism.</summary>
+    /// <summary>The slots that have a standby and do not count against the parallelism.</summary>
     private readonly HashSet<TaskSlot> _extraSlots;
 
     private StandbyTrial(HashSet<TaskSlot> extraSlots) => _extraSlots = extraSlots;
@@ -46,7 +46,6 @@ internal sealed class StandbyTrial
         return [.. isNew[false].Where(task => replaced.Contains(task.Place)).Select(task => task.Id)];
     }
 
-    /// <summary>Whether the update may start another slot. This limits the extra tasks to twice the parallelism.
-    /// </summary>
-    public bool MayPass(TaskSlot slot) => _extraSlots.Contains(slot);
+    /// <summary>Whether the update may move past this slot. Limits the extra tasks to twice the parallelism.</summary>
+    public bool AllowsNextSlot(TaskSlot slot) => _extraSlots.Contains(slot);
 }

@@ -2,7 +2,7 @@ using Orchestrator.Control.Safety;
 
 namespace Orchestrator.Control.Services;
 
-/// <summary>Decides whether an end that no manager has asked for counts against the task. Pure.</summary>
+/// <summary>Decides whether a task exit that no manager requested counts as a failure. Pure.</summary>
 internal static class TaskEnds
 {
     /// <summary>
@@ -16,7 +16,7 @@ internal static class TaskEnds
     public static bool HasFailed(ServiceTask task) =>
         task.Status.State is TaskState.Failed or TaskState.Rejected && Counts(task);
 
-    /// <summary>An orphaned task was fenced by its node, never started by its engine, or lost with its node.</summary>
+    /// <summary>Orphaned: an isolated node stopped the task, the engine never ran it, or the node is lost.</summary>
     public static StopCause CauseOf(ServiceTask ended) => ended.Status
         is { State: TaskState.Orphaned } or { Details.Kind: TaskErrorKind.HostEvent or TaskErrorKind.EngineEvent }
         ? StopCause.HostEvent

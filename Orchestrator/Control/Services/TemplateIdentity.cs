@@ -14,12 +14,12 @@ internal static class TemplateIdentity
 {
     private static readonly ConditionalWeakTable<ServiceSpec, byte[]> Versions = [];
 
-    /// <summary>Like <see cref="RunAlike"/>, but a forced restart makes no difference.</summary>
-    public static bool AreSameVersion(ServiceSpec one, ServiceSpec other) =>
-        ReferenceEquals(one, other) || VersionOf(one).AsSpan().SequenceEqual(VersionOf(other));
+    /// <summary>Like <see cref="AreEquivalent"/>, but ignores forced restarts.</summary>
+    public static bool AreSameVersion(ServiceSpec first, ServiceSpec other) =>
+        ReferenceEquals(first, other) || VersionOf(first).AsSpan().SequenceEqual(VersionOf(other));
 
-    private static byte[] VersionOf(ServiceSpec spec) => Versions.GetValue(spec, static own =>
-        Canonical(WithoutPolicies(own with { Template = own.Template with { ForceUpdate = 0 } })));
+    private static byte[] VersionOf(ServiceSpec spec) => Versions.GetValue(spec, static source =>
+        Canonical(WithoutPolicies(source with { Template = source.Template with { ForceUpdate = 0 } })));
 
     /// <summary>
     /// The oldest stored revision whose tasks are equivalent to the spec's, or null. Taking the oldest gives all
@@ -43,8 +43,8 @@ internal static class TemplateIdentity
     /// The specs' tasks behave the same: they differ at most in placement, restart policy and DNS aliases, and for a
     /// Kubernetes workload in the ports of the routing mesh, which belong to its Services.
     /// </summary>
-    public static bool RunAlike(ServiceSpec one, ServiceSpec other) =>
-        Canonical(WithoutPolicies(one)).AsSpan().SequenceEqual(Canonical(WithoutPolicies(other)));
+    public static bool AreEquivalent(ServiceSpec first, ServiceSpec other) =>
+        Canonical(WithoutPolicies(first)).AsSpan().SequenceEqual(Canonical(WithoutPolicies(other)));
 
     private static ServiceSpec WithoutPolicies(ServiceSpec spec) => spec with
     {
@@ -67,7 +67,7 @@ internal static class TemplateIdentity
     {
         Name = "",
         Labels = TaskLabels(spec),
-        Template = Normal(SpecDefaults.Insert(WithoutPins(spec).Template)),
+        Template = Normalize(SpecDefaults.Insert(WithoutPins(spec).Template)),
         Endpoint = SpecDefaults.Insert(spec.Endpoint),
     });
 
@@ -80,32 +80,32 @@ internal static class TemplateIdentity
 
     /// <summary>Pinning the version of a secret or config does not change the tasks.</summary>
     private static ServiceSpec WithoutPins(ServiceSpec spec) =>
-        ServiceFiles.With(spec, one => one with { IsPinned = false });
+        ServiceFiles.With(spec, first => first with { IsPinned = false });
 
-    private static TaskTemplate Normal(TaskTemplate template) => template with
+    private static TaskTemplate Normalize(TaskTemplate template) => template with
     {
         Container = template.Container with
         {
             Mounts = [.. template.Container.Mounts.Select(mount => mount with { Consistency = "" })],
         },
-        Resources = Normal(template.Resources),
-        Pod = template.Pod is { } pod ? pod with { Containers = [.. pod.Containers.Select(Normal)] } : null,
+        Resources = Normalize(template.Resources),
+        Pod = template.Pod is { } pod ? pod with { Containers = [.. pod.Containers.Select(Normalize)] } : null,
         Restart = template.Restart! with { Window = template.Restart.Window ?? TimeSpan.Zero },
         LogDriver = template.LogDriver ?? new DriverConfig(),
     };
 
-    private static PodContainer Normal(PodContainer member) => member with
+    private static PodContainer Normalize(PodContainer member) => member with
     {
         Container = member.Container with
         {
             StopGracePeriod = member.Container.StopGracePeriod ?? Defaults.StopGracePeriod, Dns = null,
         },
-        Resources = Normal(member.Resources),
+        Resources = Normalize(member.Resources),
         Options = StringMap.Empty.AddRange(member.Options.Where(pair =>
             ServiceOptions.Find(pair.Key) is not { ReplacesTasks: true } option || option.IsActive(pair.Value))),
     };
 
-    private static ResourceRequirements Normal(ResourceRequirements? resources) => new()
+    private static ResourceRequirements Normalize(ResourceRequirements? resources) => new()
     {
         Limits = resources?.Limits ?? new ResourceLimits(),
         Reservations = resources?.Reservations ?? new NodeResources(),

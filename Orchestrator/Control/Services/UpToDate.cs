@@ -31,21 +31,21 @@ internal sealed class UpToDate(StateSnapshot state, Service service)
     {
         if (!_runAlike.TryGetValue(task.Revision, out var runsAlike))
             _runAlike.Add(task.Revision, runsAlike = state.Revision(service.Id, service.TemplateRevision) is { } newest
-                && TemplateIdentity.RunAlike(state.SpecOf(task), newest.Spec)
+                && TemplateIdentity.AreEquivalent(state.SpecOf(task), newest.Spec)
                 && Attachments(state.SpecOf(task)).SequenceEqual(Attachments(newest.Spec))
                 && (state.Level >= Formats.DataSafety || HaveSameAliasesAndPorts(state.SpecOf(task), newest.Spec)));
         return runsAlike;
     }
 
     /// <summary>Otherwise an older manager reports the task as outdated, and its clients would wait forever.</summary>
-    private static bool HaveSameAliasesAndPorts(ServiceSpec one, ServiceSpec other) =>
-        (one.Endpoint?.Ports ?? []).SequenceEqual(other.Endpoint?.Ports ?? [])
-        && one.Template.Networks.Zip(other.Template.Networks)
+    private static bool HaveSameAliasesAndPorts(ServiceSpec first, ServiceSpec other) =>
+        (first.Endpoint?.Ports ?? []).SequenceEqual(other.Endpoint?.Ports ?? [])
+        && first.Template.Networks.Zip(other.Template.Networks)
             .All(pair => pair.First.Aliases.SequenceEqual(pair.Second.Aliases));
 
     /// <summary>
-    /// What is fixed when a container is created: its overlays, which may depend on its ports, and its aliases on the
-    /// engine's own networks.
+    /// The settings that are fixed when a container is created: its overlay networks, which may depend on its ports,
+    /// and its aliases on the engine's own networks.
     /// </summary>
     private IEnumerable<string> Attachments(ServiceSpec spec) => spec.Template.Networks
         .Where(joined => state.Network(new NetworkId(joined.Network))?.Spec.Driver != NetworkSpec.Overlay)

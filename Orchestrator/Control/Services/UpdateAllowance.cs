@@ -1,23 +1,22 @@
 namespace Orchestrator.Control.Services;
 
-/// <summary>How many more slots of a <see cref="RollingUpdate"/> may get a successor now.</summary>
-/// <param name="Slots">the parallelism, less the slots that are under way; negative if these exceed it</param>
-/// <param name="Repairs">further slots for unready tasks, lent by the handovers that wait for their repair</param>
-/// <param name="Canaries">outdated slots, until the update is promoted</param>
+/// <summary>How many more slots of a <see cref="RollingUpdate"/> may get a replacement task now.</summary>
+/// <param name="Slots">the parallelism minus the slots in progress; may be negative</param>
+/// <param name="Repairs">extra slots for unready tasks: one for each slot that is blocked until a repair</param>
+/// <param name="Canaries">the outdated slots that may still be updated before the promotion</param>
 internal readonly record struct UpdateAllowance(long Slots, long Repairs, long Canaries)
 {
-    /// <summary>Changes nothing.</summary>
     public static UpdateAllowance Of(TaskPlan plan, UpdateProgress progress, LeavingSlot[] slots)
     {
         // An ordered service scales down first, so that it misses only one member at a time.
         if (plan.IsOrdered && Scaling.IsRemoving(plan))
-            return new(0, 0, progress.RoomForCanary);
+            return new(0, 0, progress.CanariesLeft);
         var moves = slots.Where(slot => slot is { Cause: not StopCause.Update, Successor.Status.Serves: false });
         var underWay = plan.Wanted.Where(progress.IsMoving).Concat(moves.Select(slot => slot.Old))
             .Select(task => task.Place)
             .Except(HeldResources.SurplusSlots(plan, progress, Array.ConvertAll(slots, slot => slot.Old))).Count();
         var suspended = slots.Count(slot => slot.Phase == SlotPhase.Suspended);
-        return new(progress.Parallelism - underWay - suspended, Stalled(plan, progress, slots), progress.RoomForCanary);
+        return new(progress.Parallelism - underWay - suspended, Stalled(plan, progress, slots), progress.CanariesLeft);
     }
 
     public bool Covers(LeavingSlot slot)
@@ -29,7 +28,7 @@ internal readonly record struct UpdateAllowance(long Slots, long Repairs, long C
         return Slots + (slot.Phase == SlotPhase.NeedsRepair ? Repairs : 0) > 0;
     }
 
-    /// <summary>What is left once the slot has its successor.</summary>
+    /// <summary>The remaining allowance after the slot gets its replacement.</summary>
     public UpdateAllowance After(LeavingSlot slot, UpdateProgress progress)
     {
         if (slot.Phase != SlotPhase.Idle)

@@ -5,19 +5,19 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// Holds an update back until the jobs that the service depends on have completed their new run. Nothing is stored: the
+/// Delays an update until the jobs that the service depends on have completed their new run. Nothing is stored: the
 /// update continues as soon as a run succeeds. A rollback waits only for <see cref="Service.AwaitedTasks"/>. Pure.
 /// </summary>
 internal static class UpdateGate
 {
     public static bool Holds(StateSnapshot state, Service service) =>
-        Awaited(state, service).Any() || ReasonToSpareOneShot(state, service) is not null
+        Awaited(state, service).Any() || AwaitedOneShot(state, service) is not null
         || service is { FormerRoutes.IsPruned: true, UpdateStatus.State: UpdateState.Updating };
 
     /// <summary>The status for clients. It is paused while a job has failed, so that they stop waiting.</summary>
     public static UpdateStatus? StatusOf(StateSnapshot state, Service service)
     {
-        if (ReasonToSpareOneShot(state, service) is { } reason)
+        if (AwaitedOneShot(state, service) is { } reason)
             return service.UpdateStatus!.WithMessage($"update waits for {reason}", UpdateReason.Held);
         if (Awaited(state, service).MaxBy(job => OutcomeOf(state, job) != JobOutcome.Open) is not { } awaited)
             return WithBlockedStops(state, service);
@@ -29,15 +29,15 @@ internal static class UpdateGate
         return paused with { State = UpdateState.Paused, HasFailed = true, Canary = 0 };
     }
 
-    /// <summary>The jobs that hold the service's update back.</summary>
+    /// <summary>The jobs that the service's update waits for.</summary>
     public static IEnumerable<Service> Awaited(StateSnapshot state, Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating, From: { } before } && before != service.TemplateRevision
-            ? ServiceOptions.DependsOn.Of(service.Spec).Where(after => after.Condition == StartCondition.Completed)
-                .Select(after => state.In(service.Namespace).ResolveService(after.Service)).OfType<Service>()
+            ? ServiceOptions.DependsOn.Of(service.Spec).Where(dep => dep.Condition == StartCondition.Completed)
+                .Select(dep => state.In(service.Namespace).ResolveService(dep.Service)).OfType<Service>()
                 .Where(job => OutcomeOf(state, job) != JobOutcome.Complete)
             : [];
 
-    private static string? ReasonToSpareOneShot(StateSnapshot state, Service service) =>
+    private static string? AwaitedOneShot(StateSnapshot state, Service service) =>
         service.UpdateStatus is { IsUnderWay: true } ? OneShots.AwaitedBy(state, service) : null;
 
     private static UpdateStatus? WithBlockedStops(StateSnapshot state, Service service)
@@ -52,7 +52,7 @@ internal static class UpdateGate
             : status.WithMessage($"{status.Message}; rollback {wait}");
     }
 
-    /// <summary>Of the last run that a user caused. A later scheduled run counts only if it succeeds.</summary>
+    /// <summary>The outcome of the last user-triggered run. A later scheduled run counts only if it succeeds.</summary>
     private static JobOutcome OutcomeOf(StateSnapshot state, Service service)
     {
         if (service.Job is not { } job)
@@ -64,7 +64,7 @@ internal static class UpdateGate
     /// <summary>Compose files often describe a job as an ordinary service that is not restarted.</summary>
     private static JobOutcome OutcomeOfTasks(StateSnapshot state, Service service)
     {
-        // After an automatic rollback the previous template completes, which says nothing about the new one.
+        // After an automatic rollback the previous template completes, but the new one has still failed.
         if (service.PreviousRevision is null
             && service.UpdateStatus is { State: UpdateState.RollbackStarted or UpdateState.RollbackCompleted })
             return JobOutcome.Failed;

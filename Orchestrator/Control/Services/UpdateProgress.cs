@@ -76,7 +76,7 @@ internal sealed class UpdateProgress
         if (!CanaryAnalysis.Applies(service))
             return;
         _canaries = plan.Wanted.Where(task => task.Revision == service.TemplateRevision).ToLookup(task => task.Place);
-        _hasAllCanaries = RoomForCanary <= 0;
+        _hasAllCanaries = CanariesLeft <= 0;
     }
 
     public UpdatePolicy Policy { get; }
@@ -128,12 +128,12 @@ internal sealed class UpdateProgress
     private bool AwaitsRetry(ServiceTask task) => _slotsDuringRetry?.Contains(task.Place) == false;
 
     /// <summary>The old task keeps serving beside a successor that may still fail.</summary>
-    public bool AwaitsProof(ServiceTask old, ServiceTask successor) =>
+    public bool AwaitsStability(ServiceTask old, ServiceTask successor) =>
         (_standbyTrial is not null || _retries?.IsUnproven(successor) == true) && IsOutdated(old) && !StopsFirst(old);
 
     /// <summary>The old task is restarted although it has a successor, which may be retried for minutes.</summary>
     public bool OutlastsRetry(ServiceTask old, ServiceTask successor) =>
-        _slotsDuringRetry is not null && AwaitsProof(old, successor);
+        _slotsDuringRetry is not null && AwaitsStability(old, successor);
 
     /// <summary>
     /// An analysis can take hours, so the old tasks that no canary replaces are restarted and moved as in a pause. A
@@ -243,7 +243,7 @@ internal sealed class UpdateProgress
             return false;
         if (!task.Status.Serves || _retries?.IsUnproven(task) == true)
             return true;
-        if (_standbyTrial?.MayPass(task.Place) == false)
+        if (_standbyTrial?.AllowsNextSlot(task.Place) == false)
             return true;
         var delay = Policy.Delay >= Trial || _standbyTrial is not null || IsTrialOver ? Policy.Delay : Trial;
         return IsNew(task) && task.RunningSince + delay is { } delayEnd && IsFuture(delayEnd);
@@ -255,10 +255,10 @@ internal sealed class UpdateProgress
             && task.Status.Serves && task.RunningSince + Trial <= _plan.Now);
 
     private bool HasFailedNow(ServiceTask task) => task.Revision == _service.TemplateRevision
-        && (TaskEnds.HasFailed(task) || IsGivenUp(task));
+        && (TaskEnds.HasFailed(task) || IsAbandonedTask(task));
 
     /// <summary>The update has failed, and its task does not run. The slot returns to the previous template.</summary>
-    public bool IsGivenUp(ServiceTask task) =>
+    public bool IsAbandonedTask(ServiceTask task) =>
         _status is { State: UpdateState.Paused, HasFailed: true, From: not null }
         && task.Revision == _service.TemplateRevision
         && task.Meta.CreatedAt >= _status.StartedAt && task.Status.State < TaskState.Running
@@ -352,7 +352,7 @@ internal sealed class UpdateProgress
     }
 
     /// <summary>How many more slots may be updated before the canaries are promoted.</summary>
-    public long RoomForCanary =>
+    public long CanariesLeft =>
         _status is { IsUnderWay: true, Canary: > 0 } ? _status.Canary - NewSlots().Count : long.MaxValue;
 
     /// <summary>All canaries have served for the monitor period, so the update can pause for promotion.</summary>

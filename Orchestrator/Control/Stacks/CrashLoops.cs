@@ -7,13 +7,13 @@ namespace Orchestrator.Control.Stacks;
 /// Decides when a service that keeps crashing fails its deployment. Many programs crash until their database accepts
 /// connections, so only a run that began after the other services had started is evidence. Pure.
 /// </summary>
-/// <param name="services">all that the deployment waits for</param>
+/// <param name="services">all services that the deployment waits for</param>
 internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<ServiceRollout> services, DateTimeOffset since)
 {
     /// <summary>A program without a health check counts as running while it still initializes its data.</summary>
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(20);
 
-    /// <summary>The same for a declared dependency, which makes its start the likely cause of the crashes.</summary>
+    /// <summary>The warm-up of a declared dependency is longer: its start is the likely cause of the crashes.</summary>
     private static readonly TimeSpan DependencyWarmUp = TimeSpan.FromSeconds(90);
 
     /// <returns>null if no slot of the service has an unrecovered crash</returns>
@@ -42,11 +42,11 @@ internal sealed class CrashLoops(ReconcileContext context, IReadOnlyList<Service
 
     private static int CrashesOf(ServiceTask task) => Math.Max(task.Status.Restarts, task.Restart?.Failures ?? 0);
 
-    /// <summary>Such a job fails by itself, after as many attempts as its author has chosen.</summary>
+    /// <summary>Such a job fails on its own after the configured number of attempts.</summary>
     private static bool HasRetryLimit(ServiceSpec spec) => spec.Mode.IsJob
         && (ServiceOptions.BackoffLimit.Of(spec) is not null || spec.Template.Restart?.MaxAttempts > 0);
 
-    /// <summary>Held and crashed tasks do not count: they may be waiting for the crashing service.</summary>
+    /// <summary>Ignores crashed tasks and tasks that may not start yet: they may need the crashing service.</summary>
     /// <returns>null if the service has started no task</returns>
     private DateTimeOffset? StartedAt(ServiceRollout other, ServiceSpec crashing)
     {

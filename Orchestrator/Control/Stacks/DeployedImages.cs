@@ -1,22 +1,22 @@
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Remembers the images that a deployment without a build keeps. Pure.</summary>
+/// <summary>Records in a stack revision the images that a later deployment without a build reuses. Pure.</summary>
 internal static class DeployedImages
 {
     public static string Of(RecordedService service) =>
         service.RolledBackImage ?? service.Spec.Template.Container.Image;
 
-    /// <param name="present">with the images that its own deployment has built</param>
-    /// <param name="last">the revision before it</param>
+    /// <param name="present">the new revision, with the images that its own deployment has built</param>
+    /// <param name="last">the previous revision</param>
     public static StackRevision Record(StackRevision present, StackRevision? last, IReadOnlyList<StackRevision> all)
     {
-        var target = all.FirstOrDefault(one => one.Number == present.RollbackTo);
+        var target = all.FirstOrDefault(item => item.Number == present.RollbackTo);
         var requested = present.RollbackTo is null ? present.Deployment?.Services ?? [] : [];
-        var earlier = (target ?? last)?.Services.ToDictionary(one => one.Spec.Name, StringComparer.Ordinal) ?? [];
+        var earlier = (target ?? last)?.Services.ToDictionary(item => item.Spec.Name, StringComparer.Ordinal) ?? [];
         ImmutableArray<RecordedService> services =
             [.. present.Services.Select(service => service with { RolledBackImage = RolledBackImageOf(service) })];
-        // By digest, because the managers complete an image's name.
-        var built = all.SelectMany(one => one.BuiltImages).Concat(present.BuiltImages).Select(DigestOf).ToHashSet();
+        // Compared by digest, because the managers normalize image names.
+        var built = all.SelectMany(item => item.BuiltImages).Concat(present.BuiltImages).Select(DigestOf).ToHashSet();
         return present with
         {
             Services = services,

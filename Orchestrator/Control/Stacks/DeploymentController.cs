@@ -7,7 +7,7 @@ namespace Orchestrator.Control.Stacks;
 public sealed class DeploymentController : IController
 {
     /// <summary>Docker's client changes a stack with many requests, which should become one revision.</summary>
-    internal static readonly TimeSpan Gathering = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan DebounceDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>When each stack's unrecorded changes are due to be recorded; null until the next decision.</summary>
     private readonly Dictionary<string, DateTimeOffset?> _unrecorded = new(StringComparer.Ordinal);
@@ -37,7 +37,7 @@ public sealed class DeploymentController : IController
         var stack = parts[1];
         context = context with { State = context.State.In(parts[0]) };
         if (_unrecorded.TryGetValue(key, out var recordAt) && recordAt is null)
-            _unrecorded[key] = recordAt = context.Now + Gathering;
+            _unrecorded[key] = recordAt = context.Now + DebounceDelay;
         if (recordAt <= context.Now)
         {
             if (DeploymentLifecycle.RecordChanges(context, stack) is { IsEmpty: false } record)

@@ -124,7 +124,7 @@ internal static class DeploymentLifecycle
             return Updated(Superseded(revision, history.Newest!.Number));
         var next = ApplyStatus(revision, status);
         return ReferenceEquals(next, revision)
-            ? new(Pruning.ToUnblock(context, revision), status.WakeAt)
+            ? new(Pruning.RemoveBlocking(context, revision), status.WakeAt)
             : Updated(next);
 
         static Decision Updated(StackRevision next) => new([Change.Update(next)], null);

@@ -3,10 +3,10 @@ using Orchestrator.Control.Services;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Decides how far the services of a running deployment are. Pure.</summary>
+/// <summary>Computes a running deployment's status: the worst status among its services. Pure.</summary>
 internal static class DeploymentProgress
 {
-    /// <param name="context">with the view of the stack's namespace</param>
+    /// <param name="context">scoped to the stack's namespace</param>
     public static RolloutStatus Of(ReconcileContext context, StackRevision revision)
     {
         var deployment = revision.Deployment!;
@@ -14,7 +14,7 @@ internal static class DeploymentProgress
         var statuses = new List<(string Name, RolloutStatus Status)>();
         var prunes = deployment.Removals.Any(removal => removal.Table == Table.Services);
         var rollouts = new List<ServiceRollout>();
-        foreach (var recorded in revision.Services.Where(one => names.Contains(one.Spec.Name)))
+        foreach (var recorded in revision.Services.Where(item => names.Contains(item.Spec.Name)))
         {
             var service = context.State.ServiceNamed(recorded.Spec.Name);
             if (service is not null && TemplateIdentity.AreSameVersion(service.Spec, recorded.Spec))
@@ -26,16 +26,16 @@ internal static class DeploymentProgress
         statuses.AddRange(rollouts.Select(rollout => (rollout.Service.Spec.Name, Of(context, rollout, loops))));
         if (statuses.Count == 0)
             return RolloutStatus.Ready;
-        var (name, worst) = statuses.MaxBy(one => (one.Status.Stage, one.Status.Reason.Length > 0));
+        var (name, worst) = statuses.MaxBy(item => (item.Status.Stage, item.Status.Reason.Length > 0));
         if (worst.Stage == RolloutStage.Ready && !revision.IsExternal
             && OneShots.EarlierMigration(context.State, revision) is { } migration)
             return new(RolloutStage.Pending, $"waiting for {OneShots.Describe(context.State, migration)}");
         return new(
             worst.Stage, worst.Reason.Length > 0 ? $"service {name}: {worst.Reason}" : "",
-            statuses.Min(one => one.Status.WakeAt));
+            statuses.Min(item => item.Status.WakeAt));
     }
 
-    /// <summary>The failure is reported when the earlier version runs again.</summary>
+    /// <summary>After an automatic rollback, the failure is reported once the earlier version runs again.</summary>
     private static RolloutStatus OfOtherVersion(Service? service)
     {
         if (service is null || !Revisions.WasRolledBack(service))

@@ -22,8 +22,8 @@ internal static class IgnoredHostAccess
             : null;
     }
 
-    /// <param name="requested">by the service's Compose file</param>
-    /// <returns>the part that a deployment omits</returns>
+    /// <param name="requested">the host access that the service's Compose file requests</param>
+    /// <returns>the requested access that a deployment omits</returns>
     public static AgentAbilities Of(StateSnapshot state, Service service, AgentAbilities requested)
     {
         if (Until(state) is not { } until || service.Meta.CreatedAt > until)

@@ -5,7 +5,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Keeps a deployment from interrupting a one-shot service that an earlier one has started. Pure.</summary>
+/// <summary>
+/// Keeps a deployment from interrupting a one-shot service that an earlier deployment has started. A one-shot runs to
+/// completion, such as a database migration. Pure.
+/// </summary>
 internal static class OneShots
 {
     /// <summary>The end of a task triggers no reconciliation of the services that wait for it.</summary>
@@ -15,18 +18,18 @@ internal static class OneShots
     public static bool Includes(StateSnapshot state, Service service) =>
         IsUnscheduledJob(service.Spec) || IsMigration(state, service);
 
-    /// <summary>A task that exits with 0 is not restarted.</summary>
-    public static bool MayEnd(ServiceSpec spec) =>
+    /// <summary>True if a task that exits with 0 is not restarted.</summary>
+    public static bool RunsToCompletion(ServiceSpec spec) =>
         spec.Mode.IsJob || spec.Template.Restart?.Condition is RestartCondition.None or RestartCondition.OnFailure;
 
-    /// <summary>Other services wait for it, so it probably uses the stack's database.</summary>
+    /// <summary>A hook, or a service whose completion others await. It probably changes the database.</summary>
     public static bool IsMigration(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
         if (ServiceOptions.Schedule.IsSet(spec))
             return false;
-        // A rollback drops the wait for an unfinished migration, so earlier specs count for a service that ends.
-        var ends = MayEnd(spec);
+        // A rollback removes the dependency on an unfinished migration, so the dependents' old revisions count too.
+        var ends = RunsToCompletion(spec);
         return spec.Labels.ContainsKey(WorkloadLabels.Hook)
             || state.Claims.StartingWith(Claim.OnAwaited(service.Namespace, spec.Name))
                 .Select(claim => state.Services.GetValueOrDefault(claim.Value)?.Spec
@@ -70,17 +73,17 @@ internal static class OneShots
 
     /// <summary>Makes the services that a deployment has changed wait for the one-shots that were running.</summary>
     /// <param name="before">the view of the stack's namespace</param>
-    /// <param name="after">the same with the deployment's changes</param>
+    /// <param name="after">that view with the deployment's changes</param>
     public static IEnumerable<Change> Protect(StateSnapshot before, StateSnapshot after, string stack)
     {
         var oneShots = new StackObjects(before, stack).Services.Where(service => Includes(before, service)).ToList();
         var tasks = oneShots.SelectMany(service => before.TasksOf(service.Id).Values).ToList();
         var running = tasks.FindAll(task => MayRun(before, task));
-        // The leader may release one of these before the deployment is stored.
-        foreach (var held in tasks.Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
+        // Preconditions: the leader may start one of these tasks before the deployment is committed.
+        foreach (var idle in tasks.Where(task => task.Desired <= TaskState.Complete && !task.Status.State.IsTerminal())
             .Except(running))
-            yield return Change.Require(held);
-        var migrations = oneShots.Where(one => IsMigration(before, one)).Select(one => one.Id).ToHashSet();
+            yield return Change.Require(idle);
+        var migrations = oneShots.Where(item => IsMigration(before, item)).Select(item => item.Id).ToHashSet();
         foreach (var service in running.Count == 0 ? [] : new StackObjects(after, stack).Services)
         {
             var old = before.Service(service.Id);
@@ -93,7 +96,7 @@ internal static class OneShots
         }
     }
 
-    /// <summary>The same for the changes that update one service, as a deploy webhook does.</summary>
+    /// <summary>Adds that wait to the changes that update one service, such as those of a deploy webhook.</summary>
     public static ImmutableArray<Change> Protect(StateSnapshot state, Service old, ImmutableArray<Change> changes)
     {
         if (state.Level < Formats.Version05 || StackObjects.StackOf(old) is not { } stack
@@ -102,8 +105,8 @@ internal static class OneShots
         foreach (var change in Protect(state.In(old.Namespace), after.In(old.Namespace), stack))
             changes = change.Kind == ChangeKind.Require
                 ? changes.Add(change)
-                : ImmutableArray.CreateRange(changes, own =>
-                    own.Key == change.Key && own.Value is Service ? own with { Value = change.Value } : own);
+                : ImmutableArray.CreateRange(changes, entry =>
+                    entry.Key == change.Key && entry.Value is Service ? entry with { Value = change.Value } : entry);
         return changes;
     }
 
@@ -113,14 +116,14 @@ internal static class OneShots
         ? IsUnscheduledJob(next.Spec) && next.Job?.LastRun != old.Job?.LastRun
         : next.TemplateRevision != old.TemplateRevision || next.UpdateStatus?.StartedAt != old.UpdateStatus?.StartedAt;
 
-    /// <summary>A job's new run has ended the earlier ones, whose tasks would then be stopped.</summary>
+    /// <summary>Keeps the awaited runs open. A job's new run would otherwise end them and stop their tasks.</summary>
     private static JobStatus? WithOpenRuns(Service service, Service? old, List<ServiceTask> awaited)
     {
         if (service.Job is not { } job || old?.Job is not { } earlier)
             return service.Job;
         var open = earlier.Runs.Where(run => run.IsOpen
             && awaited.Exists(task => task.ServiceId == service.Id && task.Run == run.Number)).ToList();
-        return job with { Runs = [.. job.Runs.Select(run => open.Find(one => one.Number == run.Number) ?? run)] };
+        return job with { Runs = [.. job.Runs.Select(run => open.Find(item => item.Number == run.Number) ?? run)] };
     }
 
     /// <summary>A task that reports an error before its start, such as a failing pull, has done no work.</summary>

@@ -43,7 +43,7 @@ internal static class Pruning
         .Select(mount => Path.TrimEndingDirectorySeparator(mount.Source));
 
     /// <summary>Removes pruned services early if the deployment's tasks cannot be placed while they run.</summary>
-    public static ImmutableArray<Change> ToUnblock(ReconcileContext context, StackRevision revision)
+    public static ImmutableArray<Change> RemoveBlocking(ReconcileContext context, StackRevision revision)
     {
         var (state, deployment) = (context.State, revision.Deployment!);
         var pruned = Remaining(state, revision).OfType<Service>().ToList();

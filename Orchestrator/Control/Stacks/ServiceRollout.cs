@@ -38,10 +38,10 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
 
     public Service Service => service;
 
-    /// <summary>Its readiness removes something that works, so new tasks are watched as long as in an update.</summary>
+    /// <summary>The deployment prunes services afterwards, so new tasks are monitored as in an update.</summary>
     public bool IsMonitored { get; init; }
 
-    /// <summary>The wanted tasks of the current version.</summary>
+    /// <summary>The current version's tasks that are desired to run.</summary>
     public List<ServiceTask> Tasks => field ??= Wanted.FindAll(new UpToDate(_state, service).Is);
 
     private List<ServiceTask> Wanted => field ??=
@@ -65,7 +65,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         };
     }
 
-    /// <summary>The task has replaced a crashed one, and has not outlived its predecessors yet.</summary>
+    /// <summary>The task has replaced a crashed one, and has not yet run longer than its predecessors.</summary>
     public bool IsUnproven(ServiceTask task) =>
         HasCrashed(task) && !(task.Status.Serves && ProvenAt(task) <= context.Now);
 
@@ -117,7 +117,7 @@ internal sealed class ServiceRollout(ReconcileContext context, Service service, 
         ? task.Meta.UpdatedAt > since
         : task.Restart is { Failures: > 0 } restart && (restart.Failures > 1 || restart.NotBefore > since);
 
-    /// <summary>A task that restarts in place has no record of its earlier runs.</summary>
+    /// <summary>When the task counts as stable. A task that restarts in place has no record of earlier runs.</summary>
     private DateTimeOffset ProvenAt(ServiceTask task)
     {
         if (task.Status.Restarts > 0)

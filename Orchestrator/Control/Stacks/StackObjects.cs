@@ -18,7 +18,7 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
 
     public IEnumerable<ServiceNameRecord> ServiceNames => state.All(StoredKinds.ServiceNames).Values.Where(Owns);
 
-    /// <summary>Ordered by volume. They alone do not make a stack exist.</summary>
+    /// <summary>Ordered by volume. A stack with only backup policies does not count as existing.</summary>
     public IEnumerable<BackupPolicy> BackupPolicies => state.All(StoredKinds.BackupPolicies)
         .StartingWith($"{state.Scope}/").Select(row => row.Value).Where(policy => policy.Stack == stack);
 
@@ -42,18 +42,18 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
     }
 
     /// <summary>Ignores forced restarts, and the restrictions that come from a spec's author.</summary>
-    public static bool AreSame(ServiceSpec one, ServiceSpec other) =>
-        ReferenceEquals(one, other) || DigestOf(one).AsSpan().SequenceEqual(DigestOf(other));
+    public static bool AreSame(ServiceSpec obj, ServiceSpec other) =>
+        ReferenceEquals(obj, other) || DigestOf(obj).AsSpan().SequenceEqual(DigestOf(other));
 
-    private static byte[] DigestOf(ServiceSpec spec) => Digests.GetValue(spec, static own => SHA256.HashData(
+    private static byte[] DigestOf(ServiceSpec spec) => Digests.GetValue(spec, static source => SHA256.HashData(
         RecordSerializer.Serialize(
-            own with { Restrictions = default, Template = own.Template with { ForceUpdate = 0 } })));
+            source with { Restrictions = default, Template = source.Template with { ForceUpdate = 0 } })));
 
     public bool Owns(IStoreObject value) => StackOf(value) == stack && ((INamespaced)value).Namespace == state.Scope;
 
-    /// <summary>Omits a maintenance page that was set by hand, so that no rollback starts or ends it.</summary>
+    /// <summary>Omits a manually set maintenance page, so that a rollback never enables or disables it.</summary>
     /// <param name="omitted">objects that are about to be pruned</param>
-    /// <returns>the revision with the present objects</returns>
+    /// <returns>the revision with the stack's current objects</returns>
     public StackRevision RecordIn(StackRevision revision, IEnumerable<PlannedRemoval>? omitted = null)
     {
         var keys = (omitted ?? []).Select(removal => removal.Key).ToHashSet(StringComparer.Ordinal);
@@ -87,6 +87,6 @@ internal sealed class StackObjects(StateSnapshot state, string stack)
             Networks = [.. networks.Select(network => new RecordedNetwork { Id = network.Id, Spec = network.Spec })],
         };
 
-        IEnumerable<T> Kept<T>(IEnumerable<T> all) where T : IStoreObject => all.Where(one => !keys.Contains(one.Key));
+        IEnumerable<T> Kept<T>(IEnumerable<T> all) where T : IStoreObject => all.Where(obj => !keys.Contains(obj.Key));
     }
 }

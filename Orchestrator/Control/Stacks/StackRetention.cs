@@ -4,15 +4,15 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>Keeps the data that a stack's revisions need, and deletes it with them. Pure.</summary>
-/// <remarks>Each state is the view of the stack's namespace.</remarks>
+/// <summary>Keeps the secrets and configs that a stack's revisions need, and deletes them together. Pure.</summary>
+/// <remarks>Every state parameter is scoped to the stack's namespace.</remarks>
 internal static class StackRetention
 {
     /// <summary>The versions of one pruned file must fit into a log entry of 8 MiB.</summary>
     private const int MaxPrunedBytes = 7 * 1024 * 1024;
 
     /// <summary>Copies the versions that a rollback may need, before a deployment prunes them.</summary>
-    /// <param name="versions">of one name, newest first</param>
+    /// <param name="versions">the versions of one secret or config, newest first</param>
     public static IEnumerable<Change> Retain(StateSnapshot state, IReadOnlyList<TaskFile> versions, DateTimeOffset now)
     {
         if (StackObjects.StackOf(versions[0]) is not { } stack)
@@ -34,7 +34,7 @@ internal static class StackRetention
         }
     }
 
-    /// <summary>Removing a secret or config deletes all data that its name ever had.</summary>
+    /// <summary>Removing a secret or config also deletes the retained versions with the same name.</summary>
     public static IEnumerable<Change> Erase(StateSnapshot state, TaskFile file) => state.All(StoredKinds.PrunedFiles)
         .Values.Where(pruned => pruned.File.Name == file.Name && pruned.File.GetType() == file.GetType())
         .Select(Change.Delete);
@@ -61,7 +61,7 @@ internal static class StackRetention
         ];
     }
 
-    /// <summary>Deletes a stack's history with its last object, whichever client removes that.</summary>
+    /// <summary>Deletes a stack's history together with its last object, regardless of the client.</summary>
     public static ImmutableArray<Change> WithCleanup(StateSnapshot state, ImmutableArray<Change> changes)
     {
         if (state.Scope is null || !changes.Any(change => change.Kind == ChangeKind.Delete))
@@ -75,7 +75,7 @@ internal static class StackRetention
             var history = new StackRevisions(state, stack);
             if (history.Newest is { IsOpen: false } && !changes.Any(change => change.Value is PrunedFile)
                 && new StackObjects(state, stack).All.All(value => keys.Contains(value.Key)))
-                changes = changes.AddRange(Delete(state, stack, history.All).Where(one => keys.Add(one.Key)).ToList());
+                changes = changes.AddRange(Delete(state, stack, history.All).Where(row => keys.Add(row.Key)).ToList());
         }
         return changes;
     }

@@ -5,11 +5,14 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Control.Stacks;
 
-/// <summary>The history of one stack. Pure; one instance for each decision.</summary>
+/// <summary>
+/// The revision history of one stack. A revision is open while a client is still sending its changes. It is external
+/// if it records changes by other commands, such as <c>service update</c>. Pure; one instance for each decision.
+/// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class StackRevisions(StateSnapshot state, string stack)
 {
-    private const int Kept = 10;
+    private const int MaxKept = 10;
 
     /// <summary>Oldest first.</summary>
     public IReadOnlyList<StackRevision> All => field ??=
@@ -22,10 +25,10 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
 
     public StackRevision? Open => Newest is { IsOpen: true } ? Newest : null;
 
-    /// <summary>Those whose deployments have not ended. Several have disjoint services, and prune nothing.</summary>
+    /// <summary>The unfinished deployments. If there are several, they share no service and prune nothing.</summary>
     public IEnumerable<StackRevision> Active => All.Where(revision => revision.Deployment is { IsActive: true });
 
-    public StackRevision? LastSucceeded => All.LastOrDefault(one => one.HasSucceeded && !HasFailed(one));
+    public StackRevision? LastSucceeded => All.LastOrDefault(rev => rev.HasSucceeded && !HasFailed(rev));
 
     /// <summary>The default target of a rollback; null if there is none.</summary>
     public ulong? Previous
@@ -36,7 +39,7 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
             if (Newest is { RollbackTo: { } target } and ({ IsOpen: true } or { Deployment.WasReady: false }))
                 return target;
             var earlier = All.SkipLast(1).ToList();
-            return (earlier.FindLast(IsProven) ?? earlier.FindLast(one => !one.HasFailed))?.Number;
+            return (earlier.FindLast(IsProven) ?? earlier.FindLast(rev => !rev.HasFailed))?.Number;
         }
     }
 
@@ -51,7 +54,7 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
 
     public static ulong NumberAfter(IReadOnlyList<StackRevision> all) => all.Count == 0 ? 1 : all[^1].Number + 1;
 
-    /// <summary>Removed files make no difference, because a deployment prunes them after it is recorded.</summary>
+    /// <summary>Ignores removed files, because a deployment prunes them after it is recorded.</summary>
     public static bool HaveSameObjects(StackRevision recorded, StackRevision present)
     {
         var files = recorded.Files.ToDictionary(file => file.Id);
@@ -68,17 +71,17 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
     public bool HasFailed(StackRevision revision) => revision.HasFailed
         || (revision.Deployment is null && revision.Number == Newest?.Number && Untracked.HasFailedUpdate(revision));
 
-    /// <summary>The revision with the present objects, except for those that its deployment prunes.</summary>
+    /// <summary>Fills the revision with the stack's current objects, except those that its deployment prunes.</summary>
     public StackRevision Record(StackRevision revision)
     {
         var present = Objects.RecordIn(revision, revision.Deployment?.Removals);
         return state.Level < Formats.Version05 ? present : DeployedImages.Record(present, LastClosed, All);
     }
 
-    /// <summary>The closed revisions, and one for the present state if they lack it.</summary>
+    /// <summary>The closed revisions, plus a new one if the current state differs from the last of them.</summary>
     public List<StackRevision> WithPresentState(DateTimeOffset now)
     {
-        var next = All.Where(one => !one.IsOpen).Select(one => IsBroken(one) ? AsFailed(one) : one).ToList();
+        var next = All.Where(rev => !rev.IsOpen).Select(rev => IsBroken(rev) ? AsFailed(rev) : rev).ToList();
         if (!Differs(LastClosed))
             return next;
         var present = Record(Open ?? new StackRevision
@@ -89,16 +92,16 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         next.Add(Open is { RollbackTo: null } || Untracked.HasFailedUpdate(present) ? AsFailed(present) : present);
         return next;
 
-        bool IsBroken(StackRevision one) => HasFailed(one)
-            || (one.Deployment is null && one.Number == Newest!.Number && Untracked.HasStuckUpdate(one, now));
+        bool IsBroken(StackRevision rev) => HasFailed(rev)
+            || (rev.Deployment is null && rev.Number == Newest!.Number && Untracked.HasStuckUpdate(rev, now));
 
-        static StackRevision AsFailed(StackRevision one) => one.HasFailed ? one : one with { HasFailed = true };
+        static StackRevision AsFailed(StackRevision rev) => rev.HasFailed ? rev : rev with { HasFailed = true };
     }
 
     /// <summary>
     /// Opens a revision for a client that sends its changes one by one. A repeated command continues it.
     /// </summary>
-    /// <param name="request">without a number and objects</param>
+    /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Begin(StackRevision request)
     {
         if (Open is not null && Open.RollbackTo == request.RollbackTo)
@@ -107,14 +110,14 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         return Store([.. next, request with { Number = NumberAfter(next), IsOpen = true }]);
     }
 
-    /// <summary>Records the present state after such a client's last change. No change leaves no revision.</summary>
-    /// <param name="request">without a number and objects</param>
+    /// <summary>Closes the revision after the client's last change. Without changes, no revision is stored.</summary>
+    /// <param name="request">the new revision, without its number and objects</param>
     public IEnumerable<Change> Finish(StackRevision request)
     {
         // Another command has begun since this rollback.
         if (request.RollbackTo is not null && Open?.RollbackTo != request.RollbackTo)
             return [];
-        var next = All.Where(one => !one.IsOpen).ToList();
+        var next = All.Where(rev => !rev.IsOpen).ToList();
         var present = Record(Open ?? request with { Number = NumberAfter(next) });
         if (!HaveSameObjects(LastClosed ?? new() { Stack = stack }, present))
             next.Add(Tracked(present));
@@ -128,59 +131,59 @@ internal sealed class StackRevisions(StateSnapshot state, string stack)
         StackRevision Tracked(StackRevision revision) => state.Level < Formats.Version05
             ? revision
             : DeploymentLifecycle.Tracked(
-                revision, next.Where(one => one.Number < revision.Number), request.Meta.CreatedAt);
+                revision, next.Where(rev => rev.Number < revision.Number), request.Meta.CreatedAt);
     }
 
-    /// <summary>Makes these the stored revisions, except for those that expire.</summary>
+    /// <summary>The changes that replace the stored history with these revisions, minus the expired ones.</summary>
     public IEnumerable<Change> Store(List<StackRevision> next)
     {
-        // However many deployments fail, the last successful one stays.
+        // The last successful revision is kept, no matter how many deployments fail.
         ulong?[] needed =
         [
-            next.SkipLast(1).LastOrDefault(one => one.HasSucceeded)?.Number,
+            next.SkipLast(1).LastOrDefault(rev => rev.HasSucceeded)?.Number,
             next.SkipLast(1).LastOrDefault(IsProven)?.Number,
             next.LastOrDefault() is { HasSucceeded: false } newest ? newest.RollbackTo : null,
         ];
-        var expired = next.Where(one => !one.IsOpen).SkipLast(Kept)
-            .Where(one => !needed.Contains(one.Number) && (one.IsExternal || one.Deployment is not { IsActive: true }));
-        var kept = next.ExceptBy(expired.Select(one => one.Number), one => one.Number).ToList();
+        var expired = next.Where(rev => !rev.IsOpen).SkipLast(MaxKept)
+            .Where(rev => !needed.Contains(rev.Number) && (rev.IsExternal || rev.Deployment is not { IsActive: true }));
+        var kept = next.ExceptBy(expired.Select(rev => rev.Number), rev => rev.Number).ToList();
         List<Change> changes = [];
         foreach (var revision in kept)
-            if (All.FirstOrDefault(one => one.Number == revision.Number) is not { } stored)
+            if (All.FirstOrDefault(rev => rev.Number == revision.Number) is not { } stored)
                 changes.Add(Change.Create(revision));
             else if (!ReferenceEquals(stored, revision))
                 changes.Add(Change.Create(revision) with { BasedOn = stored.Meta.Version });
         return changes.Concat(StackRetention.Delete(
-            state, stack, [.. All.ExceptBy(kept.Select(one => one.Number), one => one.Number)]));
+            state, stack, [.. All.ExceptBy(kept.Select(rev => rev.Number), rev => rev.Number)]));
     }
 
-    /// <summary>A deployment of some files also records the services of others, which may have failed.</summary>
+    /// <summary>A partial deployment also records the stack's other services, which may have failed.</summary>
     private bool IsProven(StackRevision revision) => revision.HasSucceeded
         && (revision is not { RollbackTo: null, Deployment: { } deployment } || !revision.Services
-            .ExceptBy(deployment.Services, one => one.Spec.Name).Any(one => IsUnproven(one.Spec, revision.Number)));
+            .ExceptBy(deployment.Services, rev => rev.Spec.Name).Any(rev => IsUnproven(rev.Spec, revision.Number)));
 
     /// <summary>A rollback keeps the one-shots of a failed revision, so they do not count.</summary>
-    private bool IsUnproven(ServiceSpec spec, ulong before) => !OneShots.MayEnd(spec)
-        && All.LastOrDefault(one => one.Number < before && one.Deployment?.Services.Contains(spec.Name) == true)
+    private bool IsUnproven(ServiceSpec spec, ulong before) => !OneShots.RunsToCompletion(spec)
+        && All.LastOrDefault(rev => rev.Number < before && rev.Deployment?.Services.Contains(spec.Name) == true)
             is { HasSucceeded: false } requester
-        && requester.Services.Any(one => one.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(one.Spec, spec));
+        && requester.Services.Any(rev => rev.Spec.Name == spec.Name && TemplateIdentity.AreSameVersion(rev.Spec, spec));
 
     /// <summary>
-    /// Some differences belong to the revision: objects that it has not pruned, an automatic rollback, and a job that
-    /// has expired.
+    /// Whether the stack differs from the revision. Ignores objects that are yet to be pruned, automatic rollbacks and
+    /// expired jobs.
     /// </summary>
     private bool Differs(StackRevision? recorded)
     {
         recorded ??= new() { Stack = stack };
         var present = Objects.RecordIn(recorded, recorded.Deployment?.Removals);
-        var excused = recorded.Services.Where(IsExcused).Select(one => one.Spec.Name).ToHashSet(StringComparer.Ordinal);
+        var ignored = recorded.Services.Where(IsIgnored).Select(rev => rev.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return !HaveSameObjects(Without(recorded), Without(present));
 
         StackRevision Without(StackRevision revision) =>
-            revision with { Services = revision.Services.RemoveAll(one => excused.Contains(one.Spec.Name)) };
+            revision with { Services = revision.Services.RemoveAll(rev => ignored.Contains(rev.Spec.Name)) };
 
-        bool IsExcused(RecordedService one) => state.ServiceNamed(one.Spec.Name) is null
-            ? ServiceOptions.TimeToLive.IsSet(one.Spec)
-            : Untracked.WasRolledBack(one);
+        bool IsIgnored(RecordedService rev) => state.ServiceNamed(rev.Spec.Name) is null
+            ? ServiceOptions.TimeToLive.IsSet(rev.Spec)
+            : Untracked.WasRolledBack(rev);
     }
 }

@@ -11,19 +11,19 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
 {
     private static readonly TimeSpan StuckAfter = TimeSpan.FromSeconds(10);
 
-    /// <summary>A rollback leaves a failed one-shot service as it is, and has not failed because of it.</summary>
-    private IEnumerable<RecordedService> SentBy(StackRevision revision) =>
-        revision.RollbackTo is not null && all.LastOrDefault(one => one.Number < revision.Number) is { } earlier
+    /// <summary>The services that the revision changed. A rollback keeps a failed one-shot service unchanged.</summary>
+    private IEnumerable<RecordedService> ChangedBy(StackRevision revision) =>
+        revision.RollbackTo is not null && all.LastOrDefault(row => row.Number < revision.Number) is { } earlier
             ? revision.Services.ExceptBy(
-                earlier.Services.Select(one => (one.Spec.Name, one.Revision)), one => (one.Spec.Name, one.Revision))
+                earlier.Services.Select(row => (row.Spec.Name, row.Revision)), row => (row.Spec.Name, row.Revision))
             : revision.Services;
 
-    public bool HasFailedUpdate(StackRevision revision) => SentBy(revision).Any(recorded => WasRolledBack(recorded)
+    public bool HasFailedUpdate(StackRevision revision) => ChangedBy(revision).Any(recorded => WasRolledBack(recorded)
         || IsFailedAddition(revision, recorded)
         || (state.ServiceNamed(recorded.Spec.Name) is { } service && service.Revision == recorded.Revision
             && UpdateGate.StatusOf(state, service) is { HasFailed: true }));
 
-    /// <summary>Users give up on a version that never becomes ready long before its deadline fails it.</summary>
+    /// <summary>Users abandon a version that never becomes ready long before its update deadline.</summary>
     public bool HasStuckUpdate(StackRevision revision, DateTimeOffset now) => revision.Services.Any(recorded =>
     {
         if (state.ServiceNamed(recorded.Spec.Name) is not { UpdateStatus.State: UpdateState.Updating } service
@@ -42,7 +42,7 @@ internal sealed class UntrackedRevisions(StateSnapshot state, IReadOnlyList<Stac
         var tasks = state.TasksOf(service.Id).Values;
         return tasks.Any(TaskEnds.HasFailed)
             && !tasks.Any(task => task.Status.State is TaskState.Running or TaskState.Complete or TaskState.Shutdown)
-            && all.LastOrDefault(one => one.Number < revision.Number) is { } earlier
+            && all.LastOrDefault(row => row.Number < revision.Number) is { } earlier
             && earlier.Services.All(other => other.Spec.Name != recorded.Spec.Name);
     }
 

@@ -7,7 +7,7 @@ internal static class AutoscaleEvents
 {
     public static ImmutableArray<string> Actions { get; } = ["scale", "scale-status"];
 
-    /// <summary>It has no actions of its own, because the rule of services lists them.</summary>
+    /// <summary>Lists no actions, because the event rule for services includes them.</summary>
     public static EventRule Rule { get; } = new([], Emit);
 
     private static void Emit(EventBatch batch, Change change)

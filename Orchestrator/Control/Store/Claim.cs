@@ -3,8 +3,9 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Store;
 
 /// <summary>
-/// A key that at most one stored object can hold, such as an address, a published port or a node number.
-/// A transaction is rejected if a concurrent one has taken the same claim first.
+/// An entry in the store's secondary index, which maps a key to its owner. A key has at most one owner, so claims
+/// enforce unique addresses, ports and node numbers: a transaction that takes a used one is rejected. Claims that end
+/// in their owner's key never conflict, and serve as a reverse index that is searched by prefix.
 /// </summary>
 public static class Claim
 {
@@ -23,23 +24,23 @@ public static class Claim
     /// <summary>The prefix of the claims that keep this secret or config in use.</summary>
     public static string OnFile(FileId file) => $"file/{file.Value}/";
 
-    /// <summary>The prefix of the claims that keep a namespace in use. Each leads to an object's key.</summary>
+    /// <summary>The prefix of the claims that keep a namespace in use.</summary>
     public static string OnNamespace(string name) => $"namespace/{name}/";
 
     public static string OnRole(string name) => $"role/{name}/";
 
-    /// <summary>The prefix of the claims that lead to the services and revisions that share with this one.</summary>
-    /// <param name="space">as stored</param>
+    /// <summary>The prefix for the services and revisions that share this service's network or volumes.</summary>
+    /// <param name="space">the namespace in its stored form: empty for the default one</param>
     public static string OnSource(string space, string nameOrId) => $"source/{space}/{nameOrId.ToLowerInvariant()}/";
 
-    /// <summary>The prefix of the claims that lead to the services and revisions that wait for this one.</summary>
+    /// <summary>The prefix for the services and revisions that wait for this service.</summary>
     /// <inheritdoc cref="OnSource"/>
     public static string OnAwaited(string space, string nameOrId) => $"awaited/{space}/{nameOrId.ToLowerInvariant()}/";
 
-    /// <summary>The prefix of the claims that lead to the services with a role probe on this network.</summary>
+    /// <summary>The prefix for the services with a role probe on this network.</summary>
     public static string OnPrimaries(NetworkId network) => $"primary/{network.Value}/";
 
-    /// <summary>Leads from the digest of a certificate or token to its user.</summary>
+    /// <summary>Maps the digest of a certificate or token to its user.</summary>
     public static string Credential(string digest) => $"credential/{digest}";
 
     /// <summary>The prefix of the claims that block the object's deletion; null for kinds without any.</summary>
@@ -102,7 +103,7 @@ public static class Claim
             yield return claim;
     }
 
-    /// <summary>Revisions outlive their service, so they also lead to the dependents that are being removed.</summary>
+    /// <summary>Revisions outlive their service, so these claims also find dependents that are being removed.</summary>
     private static IEnumerable<string> OfRevision(ServiceRevision revision)
     {
         var claims = OfReferences(revision.Spec, ReferenceKind.SharedService, revision.Key)
@@ -112,7 +113,6 @@ public static class Claim
         return FeatureIndex.ClaimOf(revision) is { } feature ? claims.Append(feature) : claims;
     }
 
-    /// <summary>Each of these claims ends in its owner's key, and so never conflicts.</summary>
     private static IEnumerable<string> OfReferences(ServiceSpec spec, ReferenceKind kind, string owner)
     {
         foreach (var target in SpecReferences.Of(spec, kind))

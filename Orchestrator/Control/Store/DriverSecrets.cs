@@ -5,7 +5,7 @@ internal static class DriverSecrets
 {
     public static IEnumerable<Secret> Of(StateSnapshot state, TaskTemplate template) => !template.NamesFiles()
         ? []
-        : template.AllSecrets().Select(one => state.Secrets.GetValueOrDefault(one.Id.Value)).OfType<Secret>()
+        : template.AllSecrets().Select(file => state.Secrets.GetValueOrDefault(file.Id.Value)).OfType<Secret>()
             .Where(secret => secret.Driver is not null).DistinctBy(secret => secret.Id);
 
     /// <returns>null unless the secret's plugin is enabled and provides secrets</returns>

@@ -19,8 +19,8 @@ public sealed class EventLog
     /// <summary>Successive logs share one array. Each slot is written once, past the end of existing logs.</summary>
     private readonly ArraySegment<ClusterEvent> _events;
 
-    private EventLog(ArraySegment<ClusterEvent> events, EventPlace forgotten, DateTimeOffset forgottenAt) =>
-        (_events, Forgotten, ForgottenAt) = (events, forgotten, forgottenAt);
+    private EventLog(ArraySegment<ClusterEvent> events, EventPlace droppedTo, DateTimeOffset forgottenAt) =>
+        (_events, Forgotten, ForgottenAt) = (events, droppedTo, forgottenAt);
 
     /// <summary>The cursor of the last dropped event. The log holds all later events.</summary>
     public EventPlace Forgotten { get; }
@@ -75,7 +75,7 @@ public sealed class EventLog
     private ArraySegment<ClusterEvent> Append(IReadOnlyList<ClusterEvent> added)
     {
         var (array, start, count) = (_events.Array!, _events.Offset, _events.Count + added.Count);
-        // Only the first successor of this log can claim the free slots; any other one makes a copy.
+        // Only the first successor of this log can use the free slots; any other one copies the array.
         if (start + count > array.Length
             || Interlocked.CompareExchange(ref array[start + _events.Count], added[0], null!) is not null)
         {

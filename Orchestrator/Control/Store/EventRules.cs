@@ -103,7 +103,7 @@ internal static class EventRules
         .AddChange("updatestate", old.UpdateStatus?.State.Word() ?? "", next.UpdateStatus?.State.Word() ?? "")
         .AddRange(CanaryMessage(old, next));
 
-    /// <summary>Only with the analysis, which no older manager accepts: their events have no message.</summary>
+    /// <summary>Only with canary analysis, which older managers reject. Their events have no message.</summary>
     private static Attributes CanaryMessage(Service old, Service next) =>
         next.UpdateStatus?.Message is { Length: > 0 } message && message != old.UpdateStatus?.Message
         && CanaryOptions.HasAnalysis(next.Spec)

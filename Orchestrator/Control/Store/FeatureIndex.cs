@@ -5,10 +5,10 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Finds the users of a feature, so that its loop need not scan all services after each change.</summary>
+/// <summary>Indexes services by feature, so that a controller need not scan all services after each change.</summary>
 internal static class FeatureIndex
 {
-    /// <summary>Of all claims of this index. Each ends in its owner's key, and so never conflicts.</summary>
+    /// <summary>The prefix of this index's entries ("claims"). Each ends in its owner's key: none conflict.</summary>
     public const string Prefix = "feature/";
 
     private const string AllowList = Prefix + "allow-list/";
@@ -25,10 +25,10 @@ internal static class FeatureIndex
 
     public static IEnumerable<Service> OneOffs(StateSnapshot state) => Find(state, state.Services, OneOff);
 
-    /// <summary>Anybody can set the label, so it counts only within the source's namespace.</summary>
+    /// <summary>Any user can set the label, so it counts only within the source's namespace.</summary>
     public static IEnumerable<Service> OneOffsOf(StateSnapshot state, ServiceId source) => OneOffs(state).Where(
-        one => one.Spec.Labels[OneOffLabels.Source] == source.Value
-            && one.Namespace == state.Service(source)?.Namespace);
+        oneOff => oneOff.Spec.Labels[OneOffLabels.Source] == source.Value
+            && oneOff.Namespace == state.Service(source)?.Namespace);
 
     public static IEnumerable<ServiceRevision> WithPushedImage(StateSnapshot state) =>
         Find(state, state.Revisions, Pushed);
@@ -53,7 +53,7 @@ internal static class FeatureIndex
     private static IEnumerable<T> Find<T>(StateSnapshot state, SortedMap<T> table, string prefix)
     {
         foreach (var (_, key) in state.Claims.StartingWith(prefix))
-            if (table.TryGetValue(key, out var owner)) // a namespace's view lacks those of other namespaces
+            if (table.TryGetValue(key, out var owner)) // a namespace's view omits other namespaces
                 yield return owner;
     }
 }

@@ -100,7 +100,7 @@ public static class Formats
         { Description.Networking.FailingRoutes.IsEmpty: false } => Version05,
         { Description.Networking.SilentPeers.IsEmpty: false } => Version05,
         { Description.Volumes: { } all } when all.Volumes.Any(
-            one => one.Identity is { Successor: not null } or { Fork: not null }) => Version05,
+            vol => vol.Identity is { Successor: not null } or { Fork: not null }) => Version05,
         { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => DataSafety,
         { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => DataSafety,
         { Description.Networking.ProxyError.Length: > 0 } => Gateway,

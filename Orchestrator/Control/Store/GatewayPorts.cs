@@ -1,6 +1,6 @@
 namespace Orchestrator.Control.Store;
 
-/// <summary>Which published ports collide with the gateway's. Pure.</summary>
+/// <summary>Finds published ports that collide with the gateway's. Claims are entries in the store's index.</summary>
 internal static class GatewayPorts
 {
     private const string Publishers = "tcp-publisher/";
@@ -12,7 +12,7 @@ internal static class GatewayPorts
     public static GatewaySettings? SettingsOf(StateSnapshot state) =>
         state.All(StoredKinds.Gateway).GetValueOrDefault(GatewaySettings.OnlyKey);
 
-    /// <summary>For all TCP ports, because the claims of an object cannot depend on the gateway's settings.</summary>
+    /// <summary>Indexes all TCP ports, because an object's claims cannot depend on the gateway's settings.</summary>
     public static IEnumerable<string> ClaimsOf(IStoreObject value) =>
         PortsOf(value).Where(IsFixedTcp).Select(port => PrefixOf(port) + value.Key);
 
@@ -20,7 +20,7 @@ internal static class GatewayPorts
     public static string[] PrefixesOf(GatewayPlacement gateway) =>
         [$"{Publishers}{gateway.HttpPort}/", $"{Publishers}{gateway.HttpsPort}/", Ranges];
 
-    /// <summary>The scheduler keeps the ports of single nodes apart from a gateway that has constraints.</summary>
+    /// <summary>If the gateway has constraints, the scheduler avoids collisions with per-node ports instead.</summary>
     /// <returns>a port that the object cannot publish while any domain exists, or 0</returns>
     public static uint CollisionOf(IStoreObject value, GatewayPlacement gateway) =>
         value is Service || gateway.Constraints.IsEmpty ? CollisionOf(PortsOf(value), gateway) : 0;
@@ -48,10 +48,10 @@ internal static class GatewayPorts
         _ => [],
     };
 
-    /// <summary>Never port 80 or 443, for which older managers apply the log by the spec alone.</summary>
+    /// <summary>A dynamically assigned port. Excludes 80 and 443, which older managers check only in specs.</summary>
     private static bool WasChosen(PortConfig port, ImmutableArray<PortConfig> specified) =>
         !GatewayPlacement.Default.Uses(port.Protocol, port.Published)
-        && specified.Any(one => one.Published == 0 && one.Target == port.Target);
+        && specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);
 
     private static string PrefixOf(PortConfig port) =>
         port.PublishedEnd > port.Published ? Ranges : $"{Publishers}{port.Published}/";

@@ -10,7 +10,7 @@ public static class IdleServices
         state.PolicyOf(service) is not null && ActivationOptions.ScalesToZero(service.Spec)
         && state.ReplicasOf(service) == 0;
 
-    /// <summary>An idle service has a new template, which one task must try before the update completes.</summary>
+    /// <summary>An idle service has a new template, which one task must verify before the update completes.</summary>
     public static bool AwaitsVerification(this StateSnapshot state, Service service) =>
         service.UpdateStatus is { State: UpdateState.Updating, From: { } from } && from != service.TemplateRevision
         && state.IsIdle(service);

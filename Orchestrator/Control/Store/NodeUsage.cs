@@ -16,11 +16,11 @@ public sealed record NodeUsage
     public ImmutableSortedDictionary<string, long> Generic { get; init; } =
         ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
-    /// <summary>Named units in use, <c>kind=unit</c>, counted for the same reason as ports.</summary>
+    /// <summary>The number of users of each named unit, <c>kind=unit</c>. Two tasks may overlap, as on ports.</summary>
     public ImmutableSortedDictionary<string, int> Units { get; init; } =
         ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 
-    /// <summary>Host ports in use, counted: two tasks may overlap on one while one of them stops.</summary>
+    /// <summary>The number of users of each host port. Two tasks may overlap while one of them stops.</summary>
     public ImmutableSortedDictionary<HostPort, int> Ports { get; init; } =
         ImmutableSortedDictionary<HostPort, int>.Empty;
 

@@ -2,7 +2,10 @@ using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>The events of queues. They need log format 15, so no older manager derives different ones.</summary>
+/// <summary>
+/// The events of fair-share queues. A hold sets a node's capacity aside for a pending task. These events need log
+/// format 15, so no older manager derives different ones.
+/// </summary>
 internal static class QueueEvents
 {
     public const string Preempt = "preempt";

@@ -3,11 +3,11 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>What the placed tasks of one namespace reserve of one resource.</summary>
+/// <summary>The amount of one resource that the placed tasks of one namespace reserve.</summary>
 /// <param name="Leaving">the part of <paramref name="Held"/> whose tasks are stopping or evicted</param>
 public readonly record struct ReservedAmount(long Held, long Leaving);
 
-/// <summary>The next <see cref="StateSnapshot.Reservations"/>.</summary>
+/// <summary>Builds the next snapshot's <see cref="StateSnapshot.Reservations"/>.</summary>
 internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
 {
     private Dictionary<(string Space, string Resource), ReservedAmount>? _changes;

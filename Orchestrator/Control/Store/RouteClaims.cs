@@ -2,7 +2,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;
 
-/// <summary>Finds the services whose routes depend on other objects.</summary>
+/// <summary>Entries in the store's index ("claims") for services whose routes depend on other objects.</summary>
 internal static class RouteClaims
 {
     public const string OnForwardAuth = "route-auth/";

@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Store;
 
 internal static class ServiceAccountIndex
 {
-    /// <param name="space">as stored</param>
+    /// <param name="space">the namespace in its stored form: empty for the default one</param>
     public static IEnumerable<ServiceAccount> AccountsIn(this StateSnapshot state, string space) =>
         state.All(StoredKinds.ServiceAccounts).Values.Where(account => account.Namespace == space);
 

@@ -11,7 +11,7 @@ internal sealed record ServiceContent
 
     public RevisionList Revisions { get; init; } = RevisionList.Empty;
 
-    /// <summary>By id, whatever their state.</summary>
+    /// <summary>All tasks in any state, by ID.</summary>
     public TaskMap Tasks { get; init; } = TaskMap.Empty;
 
     /// <summary>Tasks that failed on a node or were rejected there.</summary>

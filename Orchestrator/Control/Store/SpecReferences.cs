@@ -9,13 +9,13 @@ internal enum ReferenceKind
     /// <summary>The id of a version of a secret or config, which a container gets as a file or a variable.</summary>
     FileVersion,
 
-    /// <summary>The name of a secret with a domain's certificate or passwords. It means the current version.</summary>
+    /// <summary>The name of a secret with a domain's certificate or passwords; always the current version.</summary>
     DomainSecret,
 
-    /// <summary>The name of a config with a domain's page. It means the current version.</summary>
+    /// <summary>The name of a config with a domain's page; always the current version.</summary>
     DomainConfig,
 
-    /// <summary>The name of a secret with registry credentials. It means the current version.</summary>
+    /// <summary>The name of a secret with registry credentials; always the current version.</summary>
     PullSecret,
 
     /// <summary>The id of one of the cluster's networks.</summary>
@@ -39,7 +39,7 @@ internal enum ReferenceKind
     AuthServer,
 }
 
-/// <summary>Lists what a spec refers to. Claims, "in use", removal order and warnings all read it here. Pure.</summary>
+/// <summary>Lists a spec's references, for the store's indexes, in-use checks, removal order and warnings.</summary>
 internal static class SpecReferences
 {
     public static ImmutableArray<ReferenceKind> Kinds { get; } = [.. Enum.GetValues<ReferenceKind>()];
@@ -51,12 +51,12 @@ internal static class SpecReferences
         ReferenceKind.DomainSecret => GatewayOptions.SecretsOf(spec),
         ReferenceKind.DomainConfig => GatewayOptions.ConfigsOf(spec.Labels),
         ReferenceKind.PullSecret => spec.Labels.GetValueOrDefault(WorkloadLabels.PullSecrets)?.Split(',') ?? [],
-        ReferenceKind.Network => spec.Template.Networks.Select(one => one.Network).Where(id => !NodeNetworks.Has(id)),
+        ReferenceKind.Network => spec.Template.Networks.Select(net => net.Network).Where(id => !NodeNetworks.Has(id)),
         ReferenceKind.Image => spec.Template.AllImages(),
         ReferenceKind.Volume => VolumesOf(spec).Select(mount => mount.Source),
         ReferenceKind.ServiceAccount => ServiceOptions.ServiceAccount.Of(spec) is { Length: > 0 } name ? [name] : [],
         ReferenceKind.SharedService => Dependencies.Of(spec).Select(source => source.Service),
-        ReferenceKind.AwaitedService => ServiceOptions.DependsOn.Of(spec).Select(after => after.Service),
+        ReferenceKind.AwaitedService => ServiceOptions.DependsOn.Of(spec).Select(dependency => dependency.Service),
         ReferenceKind.AuthServer => GatewayOptions.AuthAddressesOf(spec.Labels).Select(address => address.Url),
     };
 

@@ -6,13 +6,13 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Control.Store;
 
 /// <summary>
-/// The replicated state machine. The log's loop is the only writer; everyone else reads <see cref="Current"/>
+/// The replicated state machine. The Raft apply loop is the only writer; all other code reads <see cref="Current"/>
 /// or follows <see cref="WatchAsync"/>.
 /// </summary>
 public sealed class StateStore : IStateMachine
 {
     private readonly ChangeHistory _history = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private volatile StateSnapshot _current = StateSnapshot.Empty;
     private TaskCompletionSource _changed = NewSignal();
     private bool _isInBatch;
@@ -45,7 +45,7 @@ public sealed class StateStore : IStateMachine
     }
 
     /// <summary>A dry run: the state that would result from the transaction.</summary>
-    /// <returns>the whole state, even of a namespace's view; null when it would be refused</returns>
+    /// <returns>the unscoped state, even for a namespace's view; null if the transaction would be rejected</returns>
     public static StateSnapshot? After(StateSnapshot state, Transaction transaction, out Refusal? refusal) =>
         After(state.Unscoped, state.Index + 1, transaction, out refusal);
 
@@ -85,7 +85,7 @@ public sealed class StateStore : IStateMachine
         var state = builder.Build(index);
         state.Events = image.Events is { } events
             ? EventLog.Of(events)
-            : EventLog.Behind(index, image.Objects.Max(static one => (DateTimeOffset?)one.Meta.UpdatedAt) ?? default);
+            : EventLog.Behind(index, image.Objects.Max(static item => (DateTimeOffset?)item.Meta.UpdatedAt) ?? default);
         return () => Publish(state, () => _history.Reset(index));
     }
 
@@ -101,7 +101,7 @@ public sealed class StateStore : IStateMachine
         {
             Task signal;
             StateChange? change;
-            lock (_gate)
+            lock (_lock)
             {
                 signal = _changed.Task;
                 change = ChangeSince(after);
@@ -125,7 +125,7 @@ public sealed class StateStore : IStateMachine
     /// <summary>One step of <see cref="WatchAsync"/>; null while there is nothing new.</summary>
     internal StateChange? ChangeSince(ulong after)
     {
-        lock (_gate)
+        lock (_lock)
             return _current.Index > after ? new StateChange(_current, _history.Since(after)) : null;
     }
 
@@ -166,7 +166,7 @@ public sealed class StateStore : IStateMachine
 
     private void Publish(StateSnapshot next, Action record)
     {
-        lock (_gate)
+        lock (_lock)
         {
             record();
             _current = next;
@@ -178,7 +178,7 @@ public sealed class StateStore : IStateMachine
     private void WakeWatchers()
     {
         TaskCompletionSource signal;
-        lock (_gate)
+        lock (_lock)
         {
             signal = _changed;
             _changed = NewSignal();

@@ -7,7 +7,7 @@ internal static class StoreEvents
     /// <param name="after">the resulting state</param>
     public static EventLog After(StateSnapshot before, Transaction transaction, StateSnapshot after)
     {
-        var at = MomentOf(before.Events, transaction);
+        var at = TimeOf(before.Events, transaction);
         // Older managers have recorded no events, so all managers restart the log here to stay identical.
         if (before.Level < Formats.Events && after.Level >= Formats.Events && before.Cluster is not null)
             return EventLog.Behind(after.Index, at);
@@ -31,7 +31,7 @@ internal static class StoreEvents
             : transaction.Changes;
 
     /// <summary>The proposal time, estimated for entries of older versions. Never goes backwards.</summary>
-    private static DateTimeOffset MomentOf(EventLog events, Transaction transaction)
+    private static DateTimeOffset TimeOf(EventLog events, Transaction transaction)
     {
         var at = transaction.At;
         if (at == default)

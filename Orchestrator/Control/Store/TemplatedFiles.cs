@@ -9,8 +9,8 @@ public static class TemplatedFiles
     public static bool HasPodFields(TaskFile? file) =>
         file is { IsTemplate: true } && TemplateExpander.HasPodFields(Encoding.UTF8.GetString(file.Data.Span));
 
-    public static bool HavePodFields(StateSnapshot state, TaskTemplate template) => template.NamesFiles()
-        && template.AllSecrets().Select(TaskFile? (one) => state.Secrets.GetValueOrDefault(one.Id.Value))
-            .Concat(template.AllConfigs().Select(one => state.Configs.GetValueOrDefault(one.Id.Value)))
+    public static bool UsesPodFields(StateSnapshot state, TaskTemplate template) => template.NamesFiles()
+        && template.AllSecrets().Select(TaskFile? (use) => state.Secrets.GetValueOrDefault(use.Id.Value))
+            .Concat(template.AllConfigs().Select(use => state.Configs.GetValueOrDefault(use.Id.Value)))
             .Any(HasPodFields);
 }

@@ -20,7 +20,7 @@ public sealed record Transaction
     /// <summary>The time of the decision, used only for events. Absent in entries of older versions.</summary>
     [Key(2)] public DateTimeOffset At { get; init; }
 
-    /// <summary>Id of a node that has just become the leader, for the events; else empty.</summary>
+    /// <summary>The ID of a node that has just become the leader, used for events; otherwise empty.</summary>
     [Key(3)] public string Leader { get; init; } = "";
 
     public static Transaction Of(params ReadOnlySpan<Change> changes) => new() { Changes = [.. changes] };
@@ -61,7 +61,7 @@ public sealed record Change
 
     [Key(2)] public required string Key { get; init; }
 
-    /// <summary>Version of the object the decision was made on; 0 = it does not exist yet.</summary>
+    /// <summary>The object version that the change requires; 0 if the object must not exist yet.</summary>
     [Key(3)] public ulong BasedOn { get; init; }
 
     /// <summary>The new object of a put.</summary>

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Traffic;
 /// <summary>The share of requests for the canary tasks of an update. Pure.</summary>
 internal static class CanarySplit
 {
-    /// <summary>An analysis always has a split: the proxy ejects the canaries of a split only briefly.</summary>
+    /// <summary>An analysis always uses a traffic split, because the proxy then ejects canaries only briefly.</summary>
     public static TrafficSplit? Of(StateSnapshot state, Service service) =>
         IsCanaryStage(service) && IsRequested(service.Spec)
             ? new TrafficSplit

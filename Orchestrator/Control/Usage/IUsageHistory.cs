@@ -21,7 +21,7 @@ public enum UsageMetric
     /// <summary>The largest sample of any one task.</summary>
     PeakTaskMemory = 7,
 
-    /// <summary>The average over time of the task that uses most at each moment.</summary>
+    /// <summary>The time average of the highest CPU usage among the tasks.</summary>
     BusiestTaskCpu = 8,
 
     /// <summary>The share of the time, from 0 to 1, in which a task was at its CPU limit.</summary>
@@ -38,6 +38,6 @@ public sealed record UsageSeries(DateTimeOffset Start, TimeSpan Step, ImmutableA
 public interface IUsageHistory
 {
     /// <summary>Returns the steps that are complete. Steps are aligned to the Unix epoch.</summary>
-    /// <param name="step">a multiple of 10 s; those are kept for an hour, 1 minute for a day, and 5 for 14 days</param>
+    /// <param name="step">a multiple of 10 s. Retention: 1 h for 10 s, 1 day for 1 min, 14 days for 5 min</param>
     UsageSeries Read(ServiceId service, UsageMetric metric, DateTimeOffset from, DateTimeOffset until, TimeSpan step);
 }

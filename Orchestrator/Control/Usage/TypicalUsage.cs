@@ -11,7 +11,7 @@ internal sealed class TypicalUsage
     /// <summary>Earlier samples of a task would make a large new service look small.</summary>
     private static readonly TimeSpan StartUp = TimeSpan.FromSeconds(10);
 
-    /// <summary>For a service without tasks, such as one that is scaled to zero or a nightly job.</summary>
+    /// <summary>How long the average is kept for a service without tasks, such as a nightly job.</summary>
     private static readonly TimeSpan Retention = TimeSpan.FromDays(2);
 
     private readonly Dictionary<ServiceId, Average> _averages = [];
@@ -20,8 +20,8 @@ internal sealed class TypicalUsage
     public IReadOnlyDictionary<ServiceId, UsageRates> Current { get; private set; } =
         ImmutableDictionary<ServiceId, UsageRates>.Empty;
 
-    /// <param name="period">the time that the reports stand for</param>
-    /// <param name="now">monotonic</param>
+    /// <param name="period">the time that the reports cover</param>
+    /// <param name="now">monotonic time</param>
     public void Update(IEnumerable<NodeSample> samples, StateSnapshot state, TimeSpan period, TimeSpan now)
     {
         var sums = new Dictionary<ServiceId, Sum>();
@@ -38,7 +38,7 @@ internal sealed class TypicalUsage
         {
             if (sum.IsEmpty)
                 continue;
-            // A plain mean at first, so that the start of a service does not dominate for minutes.
+            // An arithmetic mean at first, so that the start of a service does not dominate for minutes.
             var old = _averages.GetValueOrDefault(service) ?? new Average(UsageRates.Zero, TimeSpan.Zero, now);
             var covered = old.Covered + period < Smoothing ? old.Covered + period : Smoothing;
             _averages[service] = new(UsageTrend.Blend(old.Rates, sum.Mean(), period / covered), covered, now);

@@ -3,11 +3,11 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Usage;
 
 /// <summary>A report that has passed <see cref="UsageValidation"/>.</summary>
-/// <param name="At">by the leader's wall clock</param>
-/// <param name="Elapsed">the same moment by a monotonic clock</param>
+/// <param name="At">the arrival time by the leader's wall clock</param>
+/// <param name="Elapsed">the arrival time by a monotonic clock</param>
 public sealed record ReceivedUsage(NodeId Node, UsageReport Report, DateTimeOffset At, TimeSpan Elapsed);
 
-/// <summary>Builds snapshots from the reports of one leadership. Pure, and not thread-safe.</summary>
+/// <summary>Builds snapshots from the reports received during one leader term. Pure, and not thread-safe.</summary>
 public sealed class UsageAggregator
 {
     private const int StalePeriods = 3;
@@ -84,6 +84,6 @@ public sealed class UsageAggregator
         ? !entry.Sample.Report.LacksRequests
         : node.IsDown || (node.Description.Abilities & (AgentAbilities.Gateway | AgentAbilities.UsageReports)) == 0;
 
-    /// <param name="Period">in force when the report arrived</param>
+    /// <param name="Period">the reporting period when the report arrived</param>
     private sealed record Entry(NodeSample Sample, UsageTrend? Trend, TimeSpan Elapsed, TimeSpan Period);
 }

@@ -13,7 +13,7 @@ public static class UsagePeriods
     /// <summary>Every change is sent to all nodes, so a period shrinks only with this margin.</summary>
     private const double Margin = 1.2;
 
-    /// <summary>A round number of workers plus the managers still gets the shorter period.</summary>
+    /// <summary>Tolerance, so that a round number of workers plus the managers still gets the shorter period.</summary>
     private const double Slack = 1.02;
 
     private static readonly double[] Steps = [2, 3, 5, 10, 15, 30, 60, 120];

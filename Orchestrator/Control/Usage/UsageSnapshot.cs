@@ -51,7 +51,7 @@ public sealed record UsageSnapshot
     public IReadOnlyDictionary<NodeId, NodeSample> Nodes { get; init; } =
         ImmutableDictionary<NodeId, NodeSample>.Empty;
 
-    /// <summary>What one task of each service usually uses.</summary>
+    /// <summary>The typical usage of one task of each service.</summary>
     public IReadOnlyDictionary<ServiceId, UsageRates> Typical { get; init; } =
         ImmutableDictionary<ServiceId, UsageRates>.Empty;
 

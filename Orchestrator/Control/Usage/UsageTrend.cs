@@ -8,7 +8,7 @@ internal sealed record UsageTrend(UsageRates Level, UsageRates Slope)
     private const double SlopeSeconds = 60;
     private const double HorizonSeconds = 20;
 
-    /// <summary>A step looks like a steep trend, so a trend changes the level by this share at most.</summary>
+    /// <summary>A sudden jump looks like a steep trend, so a trend changes the level by at most this share.</summary>
     private const double MaxCorrection = 0.25;
 
     public UsageRates Predicted => Combine(Level, Slope, static (level, slope) =>
@@ -24,7 +24,7 @@ internal sealed record UsageTrend(UsageRates Level, UsageRates Slope)
         return new(level, Blend(Slope, change, 1 - Math.Exp(-seconds / SlopeSeconds)));
     }
 
-    /// <param name="weight">of the new value, from 0 to 1</param>
+    /// <param name="weight">the weight of the new value, from 0 to 1</param>
     public static UsageRates Blend(UsageRates old, UsageRates next, double weight) =>
         Combine(old, next, (before, after) => before + (weight * (after - before)));
 

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Usage;
 
-/// <summary>Keeps only the parts of a report that its node is entitled to, and that are plausible.</summary>
+/// <summary>Filters a usage report: keeps only plausible values, and only tasks assigned to the node.</summary>
 public static class UsageValidation
 {
     private const double MaxCores = 1e5;

@@ -4,17 +4,20 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Resolves a volume's name to its current copy for standalone containers. Pure.</summary>
+/// <summary>
+/// Resolves a volume name to its current copy for standalone containers. A copy is the volume on one node. A bound
+/// copy is the only one for its name; a stale copy has been replaced. Pure.
+/// </summary>
 internal static class CurrentCopies
 {
-    /// <summary>The bound copy, or else those of each node; none for a name that the cluster does not track.</summary>
+    /// <summary>The bound copy, or else the per-node copies; empty if the cluster does not track the name.</summary>
     public static Volume[] Of(StateSnapshot state, string name)
     {
         var active = RowsOf(state, name).Where(copy => copy.IsActive).ToArray();
         return Array.Find(active, copy => copy.IsBound) is { } bound ? [bound] : active;
     }
 
-    /// <summary>What a container on this node mounts for the name.</summary>
+    /// <summary>The engine volume that a container on this node mounts for the name, or why it may not.</summary>
     public static ResolvedVolume On(StateSnapshot state, NodeId node, string name)
     {
         var rows = RowsOf(state, name).ToArray();
@@ -44,7 +47,7 @@ internal static class CurrentCopies
         };
     }
 
-    /// <summary>For an operation that leaves a stale copy on the node.</summary>
+    /// <summary>The warning for an operation that leaves a stale copy on a node with an older version.</summary>
     /// <returns>null if the node resolves names on its own socket</returns>
     public static string? OlderNodeWarning(Node? node, string name) =>
         node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.DataSafety)
@@ -66,7 +69,7 @@ internal static class CurrentCopies
             : "";
     }
 
-    /// <summary>Without the copies that were deleted through Docker and that no service needs.</summary>
+    /// <summary>Omits the copies that were deleted through Docker and that no service needs.</summary>
     private static IEnumerable<Volume> RowsOf(StateSnapshot state, string name) =>
         state.Volumes.StartingWith($"{name}/").Select(row => row.Value)
             .Where(copy => !IsDeleted(state, copy) || new InUse(state).Volumes.ServicesOf(copy).Any());

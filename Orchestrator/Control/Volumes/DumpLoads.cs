@@ -4,8 +4,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// A dump needs a running database, so the name switches to a new copy before it has its data. That switch is
-/// provisional: its tasks are isolated, and nodes store no identity for it. Pure.
+/// Restores a database dump into a new copy of a volume. Loading needs a running database, so the volume name switches
+/// to the new copy before it has its data. The switch is provisional: its tasks get no traffic, nodes store no identity
+/// for it, and both copies stay reserved by a hold. Of two copies, the higher generation is newer. Pure.
 /// </summary>
 internal static class DumpLoads
 {
@@ -23,7 +24,7 @@ internal static class DumpLoads
                 earlier with { IsStale = true, Slots = [], Hold = hold, StoredGeneration = earlier.Generation });
     }
 
-    /// <summary>Lets clients reach the tasks that wait for no other dump.</summary>
+    /// <summary>Makes the switch final, and ends the isolation of the tasks that wait for no other dump.</summary>
     /// <returns>changes for the transaction that releases the holds</returns>
     public static IEnumerable<Change> Complete(
         StateSnapshot state, VolumeDraft draft, Volume loaded, DateTimeOffset now)
@@ -31,10 +32,10 @@ internal static class DumpLoads
         if (EarlierCopyOf(draft, loaded) is { } earlier)
             draft.Put(draft.WithNextGeneration(earlier));
         draft.Put(draft.WithNextGeneration(loaded));
-        return Admissions(state, loaded, now);
+        return EndIsolation(state, loaded, now);
     }
 
-    /// <summary>Returns the name to the earlier copy, and deletes the new one. Its tasks stay isolated.</summary>
+    /// <summary>Switches the name back to the earlier copy, and deletes the new one. Its tasks stay isolated.</summary>
     /// <returns>changes for the same transaction as the draft's</returns>
     public static IEnumerable<Change> Undo(StateSnapshot state, VolumeDraft draft, Volume loading, DateTimeOffset now)
     {
@@ -45,8 +46,8 @@ internal static class DumpLoads
     }
 
     /// <summary>
-    /// Undoes the loads in a state that is restored from the past. The rows get the lowest generation, so the nodes'
-    /// identities select the new copy again if its load has succeeded since.
+    /// Undoes the unfinished loads after a cluster restore. The rows get the lowest generation, so the identities that
+    /// nodes report select the new copy again if its load has succeeded since.
     /// </summary>
     public static IEnumerable<Change> AfterRecovery(StateSnapshot state)
     {
@@ -97,11 +98,11 @@ internal static class DumpLoads
     public static bool IsWritten(Volume copy, ImmutableArray<VolumeMount> mounts) =>
         mounts.Any(mount => mount.Name == copy.Name && !mount.Mount.ReadOnly);
 
-    private static IEnumerable<Change> Admissions(StateSnapshot state, Volume loaded, DateTimeOffset now)
+    private static IEnumerable<Change> EndIsolation(StateSnapshot state, Volume loaded, DateTimeOffset now)
     {
         var others = state.VolumesOn(loaded.NodeId).Where(copy => IsLoading(copy) && copy.Key != loaded.Key).ToArray();
         var waiting = others.SelectMany(copy => IsolatedUsersOf(state, copy)).Select(task => task.Id).ToHashSet();
-        // Two loads that end at once must not leave their task to each other.
+        // If two loads end at once, each must not assume that the other one ends the task's isolation.
         foreach (var other in others)
             yield return Change.Require(other);
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);

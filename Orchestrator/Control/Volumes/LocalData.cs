@@ -2,12 +2,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>What a task mounts from its node's disk. A later member outranks an earlier one.</summary>
+/// <summary>The kind of data that a task mounts from its node's disk, from weakest to strongest tie.</summary>
 internal enum LocalDataKind
 {
     None,
 
-    /// <summary>Only read-only host paths without a home node, such as <c>/etc/localtime</c>.</summary>
+    /// <summary>Only read-only host paths that pin the task to no node, such as <c>/etc/localtime</c>.</summary>
     HostFiles,
 
     /// <summary>Data that the cluster does not track. A replacement may start elsewhere without it.</summary>

@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// After a cluster restore, a node may have a copy that the state lacks. Writes to an older or a new, empty copy would
-/// diverge from it, so tasks with volumes wait until every node has reported or is removed.
+/// After a cluster restore, a node may have a copy of a volume that the state lacks. Writes to an older or a new, empty
+/// copy would diverge from it, so tasks with volumes wait until every node has reported its volumes or is removed.
 /// Pure; one instance for each decision.
 /// </summary>
 internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
 {
-    /// <summary>Without the former node ids of hosts that have reported under a new one.</summary>
+    /// <summary>Omits the old node IDs of hosts that have reported under a new one.</summary>
     public Node[] Unreported => field ??=
     [
         .. state.Nodes.Values.Where(node => LacksReport(node) && !ReportedHosts.Contains(node.Description.Hostname))
@@ -37,7 +37,7 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     public static string TextOf(Node node) =>
         $"node {node.Description.Hostname} has not reported its volumes since the cluster was restored: try again";
 
-    /// <summary>The node as a cluster restore stores it.</summary>
+    /// <summary>Marks the node as not having reported its volumes since the restore.</summary>
     public static Node Awaited(Node node) => node with
     {
         Description = node.Description with
@@ -47,8 +47,8 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
     };
 
     /// <summary>
-    /// The volumes that a restored state lists as not created yet, marked as created. They may have been written to,
-    /// moved or reset since, so they must neither be forgotten nor be mounted without a check.
+    /// Marks all volumes of a restored state as created. Since the backup they may have been written to, moved or
+    /// reset, so they must neither be forgotten nor be mounted without a check.
     /// </summary>
     public static IEnumerable<Change> AssumeCreated(StateSnapshot state) => state.Volumes.Values
         .Where(copy => copy is { IsActive: true, IsCreated: false })
@@ -64,8 +64,8 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         if (Unreported is [var node, ..])
         {
             var host = node.Description.Hostname;
-            var what = copies.Exists(copy => copy.IsActive) ? "a newer copy of volume" : "volume";
-            var reason = $"{what} {EngineNames.Plain(name)} may be on node {host}, which has not connected since the "
+            var noun = copies.Exists(copy => copy.IsActive) ? "a newer copy of volume" : "volume";
+            var reason = $"{noun} {EngineNames.Plain(name)} may be on node {host}, which has not connected since the "
                 + "cluster was restored";
             if (!node.IsDown)
                 return reason;
@@ -75,12 +75,12 @@ internal sealed class PendingReports(StateSnapshot state, DateTimeOffset now)
         return Unrecorded.Contains(name) ? $"a copy of volume {EngineNames.Plain(name)} is being added" : null;
     }
 
-    /// <summary>Its node may have been down when the copy was replaced, and so cannot know.</summary>
+    /// <summary>The copy's node may have been down when the copy was replaced, and would not know that.</summary>
     private bool MayBeOutdated(Volume copy) => copy.IsActive && state.Cluster?.Forks is [.., var restore]
         && copy.Generation < restore.At.ToUnixTimeMilliseconds()
         && state.Node(copy.NodeId) is { IsDown: false } && Unreported.Length > 0;
 
-    /// <summary>A user has asked for an empty volume after the restore, when the node was already down.</summary>
+    /// <summary>A user has reset the volume after the restore, when the node was already down.</summary>
     private static bool WasResetWithout(Node down, Volume copy) => copy is { IsStale: true, IsIncomplete: false }
         && copy.Meta.Version > down.Meta.Version && copy.Generation >= copy.Meta.UpdatedAt.ToUnixTimeMilliseconds();
 }

@@ -14,7 +14,7 @@ internal static class PlacementRecords
     /// <summary>A row's age decides when it is deleted, so a task that stops refreshes a row older than this.</summary>
     private static readonly TimeSpan RefreshAfter = TimeSpan.FromHours(1);
 
-    /// <param name="tasks">with their new statuses</param>
+    /// <param name="tasks">the tasks with their new statuses</param>
     public static IEnumerable<Change> After(StateSnapshot state, IEnumerable<ServiceTask> tasks, DateTimeOffset now)
     {
         SortedDictionary<string, PlacementRecord>? rows = null;
@@ -39,7 +39,7 @@ internal static class PlacementRecords
         state.Placements.GetValueOrDefault(PathHomes.KeyOf(spec))
         ?? new PlacementRecord { ServiceName = PathHomes.KeyOf(spec), Meta = ObjectMeta.New(now) };
 
-    /// <summary>A replaced task that reports late does not take the slot back.</summary>
+    /// <summary>Records the task's node. A late report from a replaced task does not overwrite the slot.</summary>
     private static PlacementRecord With(ServiceTask task, PlacementRecord row)
     {
         if (row.NodeOf(task.Slot) is not null
@@ -49,7 +49,7 @@ internal static class PlacementRecords
         return row with { Nodes = nodes.SetItem(task.Slot - 1, task.NodeId!.Value.Value) };
     }
 
-    /// <summary>Writes the rows that differ, and deletes the oldest rows of removed services to make room.</summary>
+    /// <summary>Writes the changed rows. Above the limit, deletes the oldest rows of removed services.</summary>
     public static IEnumerable<Change> Changes(
         StateSnapshot state, IReadOnlyCollection<PlacementRecord> rows, DateTimeOffset now)
     {

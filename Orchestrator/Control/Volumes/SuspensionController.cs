@@ -4,7 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Renews each <see cref="Suspension"/> while a hold needs it, and ends it afterwards. The keys are node ids.
+/// Renews the lease of each task's <see cref="Suspension"/> while a backup, restore or move reserves its volume (a
+/// hold), and resumes the task afterwards. The keys are node IDs.
 /// </summary>
 public sealed class SuspensionController : IController
 {
@@ -45,7 +46,7 @@ public sealed class SuspensionController : IController
             suspended.Length > 0 ? context.Now + RenewalInterval : null);
     }
 
-    /// <returns>null if the task stays as it is</returns>
+    /// <returns>null if the task is unchanged</returns>
     private static ServiceTask? Advance(StateSnapshot state, ServiceTask task, DateTimeOffset now)
     {
         var (suspension, node) = (task.Suspension!, state.Node(task.NodeId!.Value));
@@ -56,7 +57,7 @@ public sealed class SuspensionController : IController
         var holds = copies.Select(copy => copy.Hold).OfType<VolumeHold>().Where(hold => hold.StopsTasks).ToArray();
         if (holds.Length > 0)
             return Renewed(task, holds.Min(hold => hold.MaxDowntime), now);
-        // Until the node responds, the status says that the task is ready, although it may be stopping.
+        // Until the node responds, the status shows the task as ready, although it may be stopping.
         if (suspension.PhaseIn(task.Status) is null && !node!.IsDown)
             return null;
         return StopPermit.Resumed(task, now);

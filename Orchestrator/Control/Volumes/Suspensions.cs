@@ -3,7 +3,10 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Stops the users of held volumes, in a way that their node can undo without a manager. Pure.</summary>
+/// <summary>
+/// Stops the tasks whose volume a backup, restore or move has reserved (a hold). The stop is a lease, so the node can
+/// resume the tasks without a manager. Pure.
+/// </summary>
 internal static class Suspensions
 {
     public const string ResumedError =
@@ -49,7 +52,7 @@ internal static class Suspensions
     /// <summary>The node has reported that none of the suspended task's containers runs.</summary>
     public static bool IsStopped(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Stopped;
 
-    /// <summary>The node has resumed the task although the managers still want it suspended.</summary>
+    /// <summary>The node has resumed the task although the suspension has not ended.</summary>
     public static bool HasResumed(ServiceTask task) => task.Suspension?.PhaseIn(task.Status) == SuspensionPhase.Resumed;
 
     /// <summary>The task has not ended, and is not about to be replaced.</summary>
@@ -70,7 +73,7 @@ internal static class Suspensions
     private static IEnumerable<ServiceTask> WantedUsersOf(StateSnapshot state, Volume copy) =>
         VolumeHolds.UsersOf(state, copy).Where(task => task is { Run: 0, Desired: <= TaskState.Complete });
 
-    /// <summary>A task that shares the network namespace of another one loses it when that one stops.</summary>
+    /// <summary>Adds the tasks that share this task's network or volumes: they lose them when it stops.</summary>
     private static IEnumerable<ServiceTask> WithSharers(StateSnapshot state, ServiceTask task) =>
         state.SharersOf(task.Id).Values.Where(sharer => CanSuspend(state, sharer))
             .SelectMany(sharer => WithSharers(state, sharer)).Prepend(task);

@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Extends the removal of a name to the copies that a restored state lacks. <see cref="VolumeRecovery"/> removes them
-/// when their node reports them. Pure.
+/// Records the removal of a volume name for nodes that may have copies that a restored state lacks.
+/// <see cref="VolumeRecovery"/> removes those copies when their node reports them. Pure.
 /// </summary>
 internal static class Tombstones
 {
     /// <summary>Adds a tombstone for each node that may have such a copy.</summary>
-    /// <param name="requestId">unique</param>
+    /// <param name="requestId">a unique ID for this removal</param>
     /// <returns>conditions for the same transaction as the draft's changes</returns>
     public static Change[] Add(
         StateSnapshot state, VolumeDraft draft, string name, string requestId, DateTimeOffset now)
@@ -19,7 +19,7 @@ internal static class Tombstones
         Node[] nodes =
         [
             .. new PendingReports(state, now).Unreported,
-            .. state.Nodes.Values.Where(node => !PendingReports.LacksReport(node) && IsAhead(node, name)),
+            .. state.Nodes.Values.Where(node => !PendingReports.LacksReport(node) && ReportsCopyOf(node, name)),
         ];
         foreach (var node in nodes)
         {
@@ -45,6 +45,6 @@ internal static class Tombstones
             draft.Delete(tombstone);
     }
 
-    private static bool IsAhead(Node node, string name) =>
+    private static bool ReportsCopyOf(Node node, string name) =>
         node.Description.Volumes?.Volumes.Any(found => found.Identity?.Name == name) == true;
 }

@@ -8,7 +8,7 @@ internal static class UnsavedData
     public static IEnumerable<string> WarningsOf(StateSnapshot state, ServiceTask task) =>
         task.Status.ImageVolumes.Select(path => ImageVolumes.Warning(state.SpecOf(task), path));
 
-    /// <returns>empty if the users of the copy have no such data</returns>
+    /// <returns>empty if no task that mounts this volume has such data</returns>
     public static string WarningOf(StateSnapshot state, Volume copy) =>
         string.Join("; ", VolumeHolds.UsersOf(state, copy).SelectMany(task => WarningsOf(state, task)).Distinct());
 }

@@ -2,14 +2,17 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>The volume table with the changes of one decision on top. Names are loaded on first use.</summary>
+/// <summary>
+/// The volume table plus the uncommitted changes of one decision. Each row is a copy: a named volume on one node. Rows
+/// are loaded by name on first use.
+/// </summary>
 internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
 {
     private readonly Dictionary<string, List<Volume>> _copies = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Name, string Slot), Volume> _bySlot = [];
     private readonly SortedDictionary<string, Change> _changes = new(StringComparer.Ordinal);
 
-    /// <summary>Bindings come last: the store refuses a second one until the first is released.</summary>
+    /// <summary>Bound copies come last: the store allows one per name, so the old one must be released first.</summary>
     public IEnumerable<Change> Changes => _changes.Values.OrderBy(change => change.Value is Volume { IsBound: true });
 
     public static Change ChangeOf(Volume volume) =>
@@ -27,8 +30,8 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         return _bySlot.GetValueOrDefault((name, slot));
     }
 
-    /// <summary>A row that is not in the draft yet.</summary>
-    /// <param name="origin">unique text from which the id is derived</param>
+    /// <summary>Creates a row without adding it to the draft.</summary>
+    /// <param name="origin">unique text from which the ID is derived</param>
     public Volume New(string name, Node node, string origin) => new()
     {
         Id = $"{StableHash.Of($"{origin}/{name}"):x16}",
@@ -39,7 +42,7 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         Hostname = node.Description.Hostname,
     };
 
-    /// <summary>A copy that joins others, or becomes current or stale, gets the next generation.</summary>
+    /// <summary>Raises the generation of an additional copy, and of one that becomes current or stale.</summary>
     public Volume Put(Volume volume)
     {
         var copies = Load(volume.Name);
@@ -57,7 +60,7 @@ internal sealed class VolumeDraft(StateSnapshot state, DateTimeOffset now)
         return volume with { StoredGeneration = Math.Max(now.ToUnixTimeMilliseconds(), last + 1) };
     }
 
-    /// <summary>For recording what happened earlier.</summary>
+    /// <summary>Records a past change, so the generation is not raised.</summary>
     public Volume PutKeepingGeneration(Volume volume)
     {
         volume = volume with { Meta = volume.Meta.Touched(now) };

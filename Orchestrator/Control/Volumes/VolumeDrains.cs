@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Volumes;
 /// <summary>Which tasks a node still runs although it is drained or paused, because of their volumes. Pure.</summary>
 internal static class VolumeDrains
 {
-    /// <summary>The node's drain moves volumes, and the task stays until its own have moved.</summary>
+    /// <summary>The node's drain moves volumes, and the task stays until its volumes have moved.</summary>
     public static bool Keeps(StateSnapshot state, Node node, ServiceTask task) =>
         Draining.MoveRequestOf(node) is not null && task.OnlyNode is null
         && (HasDataOn(state, node, task) || (task.Grant?.Shared ?? []).Any(

@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <param name="Changes">for the same transaction as the draft's changes</param>
+/// <param name="Changes">to be committed together with the draft's changes</param>
 /// <param name="Waiting">why the tasks may not stop yet, in which case the draft is unchanged</param>
 internal sealed record HoldStop(ImmutableArray<Change> Changes, string? Waiting);
 
 /// <summary>
-/// Places, tests and releases <see cref="VolumeHold"/> marks. Every placement updates the copy's row, so a placement
-/// and a hold cannot both be accepted. Pure.
+/// A <see cref="VolumeHold"/> reserves a copy (a volume on one node) for a backup, restore or move. Every placement
+/// updates the copy's row, so a concurrent placement and hold cannot both be committed. Pure.
 /// </summary>
 internal static class VolumeHolds
 {
@@ -26,8 +26,8 @@ internal static class VolumeHolds
     public static ServiceTask? JobUsing(StateSnapshot state, IEnumerable<Volume> copies) =>
         copies.SelectMany(copy => UsersOf(state, copy)).FirstOrDefault(task => task.Run > 0);
 
-    /// <summary>A stop of the task would leave its database partly restored.</summary>
-    /// <returns>the copy for which the task or one of its sharers reads a dump, or is about to; else null</returns>
+    /// <summary>Stopping such a task would leave its database partly restored.</summary>
+    /// <returns>the copy into which the task, or a task that shares with it, loads a dump; otherwise null</returns>
     public static Volume? RestoredBy(StateSnapshot state, ServiceTask task)
     {
         if (state.Volumes.IsEmpty || task.NodeId is not { } node)
@@ -46,8 +46,7 @@ internal static class VolumeHolds
         return null;
     }
 
-    /// <summary>Reserves the copies for an operation, and lets their tasks run. Check <see cref="TextOf"/> first.
-    /// </summary>
+    /// <summary>Reserves the copies without stopping their tasks. Check <see cref="TextOf"/> first.</summary>
     public static void Mark(VolumeDraft draft, IEnumerable<Volume> copies, VolumeHold hold)
     {
         foreach (var copy in copies)
@@ -87,8 +86,8 @@ internal static class VolumeHolds
         task.Eviction?.Cause is StopCause.VolumeCopy or StopCause.Restore or StopCause.VolumeSwitch;
 
     /// <summary>
-    /// For a state that is restored from the past: a copy that was incomplete then may have the current data now.
-    /// Without its hold, it is neither overwritten nor deleted.
+    /// After a cluster restore, a copy that was incomplete in the backup may have the current data now. Its hold is
+    /// removed, so that it is neither overwritten nor deleted.
     /// </summary>
     public static IEnumerable<Change> AfterRecovery(StateSnapshot state) => state.Volumes.Values
         .Where(copy => copy is { IsIncomplete: true, Hold: not null }).Select(copy => Change.Update(copy with

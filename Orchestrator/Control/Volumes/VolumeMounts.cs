@@ -6,10 +6,10 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>A task's mount of a named volume.</summary>
-/// <param name="Name">as <see cref="Volume.Name"/></param>
+/// <param name="Name">in the form of <see cref="Volume.Name"/></param>
 internal sealed record VolumeMount(string Name, Mount Mount)
 {
-    /// <summary>The cluster tracks it on this node. An existing volume decides: engines ignore new options.</summary>
+    /// <summary>Whether the volume is local on the node. An existing one wins: engines ignore new options.</summary>
     public bool IsLocalOn(Node? node) =>
         node?.Description.Volumes?.Find(Name)?.IsLocal ?? VolumeDrivers.IsLocal(Mount.Volume?.Driver);
 }
@@ -40,7 +40,7 @@ internal static class VolumeMounts
         ];
     }
 
-    /// <summary>The successor of a task gets the same name, on any node.</summary>
+    /// <summary>The volume's name is stable: a task's replacement gets the same name on any node.</summary>
     public static bool IsNamed(Mount mount) => mount is { Type: MountType.Volume, Source.Length: > 0 }
         && !mount.IsScratch() && !Uses(mount, ".Node.") && !Uses(mount, ".Task.ID") && !Uses(mount, ".Task.Name")
         && !Uses(mount, ".Task.IP");

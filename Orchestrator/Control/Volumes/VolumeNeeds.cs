@@ -6,7 +6,9 @@ using Orchestrator.Core.Templating;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>The part of <see cref="InUse"/> that decides which copies of volumes must not be deleted. Pure.</summary>
+/// <summary>
+/// The part of <see cref="InUse"/> that decides which copies must not be deleted. A copy is a volume on one node. Pure.
+/// </summary>
 internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, ServiceSpec Spec)[] specs)
 {
     private readonly Dictionary<NodeId, ILookup<string, Service>> _byNode = [];
@@ -47,7 +49,7 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
             + $"start empty, scale it to 0 and run swarmnet volume reset {EngineNames.Arguments(copy.Name)}";
     }
 
-    /// <summary>For Docker's routes, which know a volume only by its name in an engine.</summary>
+    /// <summary>For Docker API requests, which identify a volume only by its name in the engine.</summary>
     /// <inheritdoc cref="RefusalFor(Volume)"/>
     public string? RefusalFor(Node node, string engineName)
     {
@@ -84,8 +86,7 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
         state.Node(copy.NodeId) is not { IsReady: true } node || PendingReports.IsAwaited(node)
         || Users.IsMissing(copy);
 
-    /// <summary>Scaling down releases the highest slots. Scaling to 0 only stops a service, and releases none.
-    /// </summary>
+    /// <summary>Scaling down releases the highest slots. Scaling to 0 only stops a service: none is released.</summary>
     private IEnumerable<int> SlotsOf(Service service)
     {
         var mode = service.Spec.Mode;
@@ -105,7 +106,7 @@ internal sealed class VolumeNeeds(StateSnapshot state, (Service Service, Service
                 && task.Desired <= TaskState.Complete));
     }
 
-    /// <summary>Names with a template of the node have no rows, but each task there mounts the same volume.</summary>
+    /// <summary>Volume names with a node template have no rows, but are stable on that node.</summary>
     private ILookup<string, Service> ByNameOn(Node node) => _byNode.GetValueOrDefault(node.Id) ?? (_byNode[node.Id] = (
         from use in specs
         from mount in SpecReferences.VolumesOf(use.Spec)

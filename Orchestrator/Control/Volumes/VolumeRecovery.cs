@@ -4,8 +4,9 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Updates the volume table from the identities that one node reports. They are ahead of the table after a cluster
-/// restore. The highest generation wins, so nodes may reconnect in any order. Pure; one instance for each decision.
+/// Repairs the volume table after a cluster restore. Each node stores an identity beside its copy of a volume, which
+/// may be newer than the restored table. The copy with the highest generation (a timestamp) wins, so nodes may
+/// reconnect in any order. Pure; one instance for each decision.
 /// </summary>
 internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOffset now)
 {
@@ -26,7 +27,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
         foreach (var found in reported)
         {
             var copy = RowOf(node, found, found.Identity!);
-            if (MayBeFromRehearsal(found.Identity!))
+            if (MayBeFromTestRestore(found.Identity!))
                 copy = copy with { IsStale = true, Slots = [] };
             else if (found.Identity!.Successor is { } successor && !IsBeingRemoved(copy))
                 RecordSuccessor(successor.ToIdentity(copy.Name));
@@ -36,10 +37,10 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     }
 
     /// <summary>
-    /// Another restore of this cluster wrote the copy, on a host that was not yet one of this cluster's nodes. Its high
-    /// generation proves nothing, so only a user may make it current.
+    /// Another restore of this cluster, such as a test, wrote the copy on a host that was not yet one of this cluster's
+    /// nodes. Its high generation proves nothing, so only a user may make it current.
     /// </summary>
-    private bool MayBeFromRehearsal(VolumeIdentity identity) => identity.Fork is { } fork
+    private bool MayBeFromTestRestore(VolumeIdentity identity) => identity.Fork is { } fork
         && !state.Cluster!.Forks.Any(known => known.Id == fork)
         && !node.Description.Volumes!.FormerNodeIds.Select(id => state.Nodes.GetValueOrDefault(id)).Append(node)
             .Any(member => member?.Meta.CreatedAt.ToUnixTimeMilliseconds() <= identity.Generation);
@@ -58,7 +59,7 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
     private bool IsBeingRemoved(Volume copy) =>
         _draft.CopiesOf(copy.Name).Any(row => row.Key == copy.Key && row.Removal.Length > 0);
 
-    /// <summary>The managers were lost before the node of the new copy had learned of the switch.</summary>
+    /// <summary>Covers a move or restore whose target node had not stored the switch when the state was lost.</summary>
     private void RecordSuccessor(VolumeIdentity successor)
     {
         foreach (var host in state.Nodes.Values.Where(HasReportedVolumes))
@@ -78,17 +79,17 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
             RecordCurrent(copy);
     }
 
-    /// <summary>A node refuses a removal whose generation is behind its own, so that removal is replaced.</summary>
+    /// <summary>A node rejects a removal with an older generation than its copy, so that removal is replaced.</summary>
     private void RecordRemoved(Volume copy, Volume tombstone)
     {
-        var own = _draft.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
-        if (own?.Generation > tombstone.Generation)
+        var existing = _draft.CopiesOf(copy.Name).FirstOrDefault(row => row.Key == copy.Key);
+        if (existing?.Generation > tombstone.Generation)
             return; // the name was used again after the removal
-        if (own is { Removal.Length: > 0 } && own.Generation >= copy.Generation)
+        if (existing is { Removal.Length: > 0 } && existing.Generation >= copy.Generation)
             return;
         _draft.PutKeepingGeneration(copy with
         {
-            Meta = own?.Meta ?? copy.Meta, IsStale = true, Slots = [], Removal = $"{tombstone.Removal}/{copy.Id}",
+            Meta = existing?.Meta ?? copy.Meta, IsStale = true, Slots = [], Removal = $"{tombstone.Removal}/{copy.Id}",
         });
     }
 
@@ -109,18 +110,18 @@ internal sealed class VolumeRecovery(StateSnapshot state, Node node, DateTimeOff
 
     private void RecordCurrent(Volume copy)
     {
-        var rivals = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
-        if (rivals.Any(row => row.Generation >= copy.Generation || Removes(row, copy))
-            || (!Array.Exists(rivals, row => row.IsActive) && WasResetAfter(copy)))
+        var peers = _draft.CopiesOf(copy.Name).Where(row => IsSame(row, copy) || Competes(row, copy)).ToArray();
+        if (peers.Any(row => row.Generation >= copy.Generation || Removes(row, copy))
+            || (!Array.Exists(peers, row => row.IsActive) && WasResetAfter(copy)))
             return;
-        var own = Array.Find(rivals, row => row.Key == copy.Key);
-        var inherited = rivals.SelectMany(row => Replace(row, copy)).ToArray();
+        var existing = Array.Find(peers, row => row.Key == copy.Key);
+        var inherited = peers.SelectMany(row => Replace(row, copy)).ToArray();
         _draft.PutKeepingGeneration(copy with
         {
-            Meta = own?.Meta ?? copy.Meta,
-            Hold = own?.Hold,
+            Meta = existing?.Meta ?? copy.Meta,
+            Hold = existing?.Hold,
             Slots = [.. copy.Slots.Union(inherited)],
-            Warning = rivals.Length == 0 ? "" : $"volume {copy.PlainName} now uses Docker volume {copy.EngineName} on "
+            Warning = peers.Length == 0 ? "" : $"volume {copy.PlainName} now uses Docker volume {copy.EngineName} on "
                 + $"node {copy.Hostname}, which is newer than the copy in the restored cluster state",
         });
     }

@@ -1,13 +1,16 @@
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>Records a new copy while a move or a restore fills it, and then switches the name to it. Pure.</summary>
+/// <summary>
+/// Records a new copy of a volume while a move or a restore fills it, and then switches the volume name to it. A hold
+/// reserves the copies meanwhile. Pure.
+/// </summary>
 internal static class VolumeSwitch
 {
     /// <summary>
     /// Adds an incomplete copy under a free engine name. No task uses or adopts it, and
     /// <see cref="VolumeHolds.Release"/> deletes it. The caller creates it in the engine.
     /// </summary>
-    /// <param name="name">as <see cref="Volume.Name"/></param>
+    /// <param name="name">in the form of <see cref="Volume.Name"/></param>
     public static Volume Begin(VolumeDraft draft, string name, Node node, VolumeHold hold)
     {
         var copy = draft.New(name, node, hold.Operation) with

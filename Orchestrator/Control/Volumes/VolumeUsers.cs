@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Volumes;
 
-/// <summary>The volumes of a state with their users. Use is derived from tasks, so it cannot get stuck.</summary>
+/// <summary>Finds the tasks that use each volume. Use is derived from the tasks, so it is never stale.</summary>
 internal sealed class VolumeUsers(StateSnapshot state)
 {
     private ILookup<(string Name, NodeId? Node), ServiceTask> Tasks => field ??= (

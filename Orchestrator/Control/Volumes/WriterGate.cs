@@ -7,10 +7,10 @@ using Orchestrator.Core.Templating;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Holds back a single writer (<see cref="WritableMounts"/>) while a predecessor may run on a
-/// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping
-/// source (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all
-/// namespaces, so a predecessor may belong to another one. An exclusive task of <c>exec --new</c> counts too.
+/// Delays the start of a volume's single writer (<see cref="WritableMounts"/>) while a predecessor may still run on a
+/// reachable node. A predecessor is an earlier task of its slot, or a task that writes to an overlapping source
+/// (<see cref="MountSources"/>) and whose slot or service was removed. Host paths are the same in all namespaces, so
+/// a predecessor may belong to another one. An exclusive task of <c>exec --new</c> counts too.
 /// </summary>
 internal sealed class WriterGate
 {
@@ -46,7 +46,7 @@ internal sealed class WriterGate
         && (task.Status.State < TaskState.Ready || NodeFitness.IsLost(_state, task)
             || PredecessorOf(task, awaited) is not null);
 
-    /// <summary>The tasks that may write to the source of a mount, which has no template.</summary>
+    /// <summary>The tasks that may write to the mount's source, which must not contain a template.</summary>
     public static IEnumerable<ServiceTask> WritersOf(StateSnapshot state, string space, Mount mount)
     {
         var gate = new WriterGate(state, []);

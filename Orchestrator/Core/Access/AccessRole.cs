@@ -8,7 +8,7 @@ internal sealed class AccessRole(params IEnumerable<Permission>[] grants)
     /// <summary>Has every permission.</summary>
     public static AccessRole Admin { get; } = new();
 
-    /// <summary>What a caller needs before presenting a credential.</summary>
+    /// <summary>The permissions that a caller needs before presenting a credential.</summary>
     public static AccessRole Anonymous { get; } = new(Grant(Verb.Read, "ca-certificate", "sign-in"));
 
     /// <summary>Every authenticated user has it, in addition to the user's own roles.</summary>

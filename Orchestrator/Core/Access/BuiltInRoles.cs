@@ -2,7 +2,7 @@ using static Orchestrator.Core.Access.Verb;
 
 namespace Orchestrator.Core.Access;
 
-/// <summary>The roles for users. Only <see cref="AccessRole.Admin"/> leads to root on a node.</summary>
+/// <summary>The roles for users. Only <see cref="AccessRole.Admin"/> allows root access to a node.</summary>
 internal static class BuiltInRoles
 {
     public const string AdminName = "admin";

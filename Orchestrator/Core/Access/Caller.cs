@@ -51,7 +51,7 @@ internal sealed class Caller(string name, ImmutableArray<Grant> grants) : Claims
 
     /// <summary>Prevents privilege escalation: a caller may grant only permissions that the caller has.</summary>
     /// <returns>a permission of the grant that this caller lacks, or null</returns>
-    public Permission? LacksOf(Grant grant) => PermissionCatalog.All.FirstOrDefault(
+    public Permission? FirstMissingPermission(Grant grant) => PermissionCatalog.All.FirstOrDefault(
         permission => grant.Allows(permission, grant.Namespace) && !MayGrant(permission, grant.Namespace));
 
     /// <summary>The message of a denial.</summary>

@@ -25,6 +25,6 @@ internal enum Verb
     /// <summary>Delete all unused objects of a kind.</summary>
     Prune,
 
-    /// <summary>Create, change or enter a service that has a kind of access to its host.</summary>
+    /// <summary>Create, update or exec into a service that has some kind of access to its host.</summary>
     Use,
 }

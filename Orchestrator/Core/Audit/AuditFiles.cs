@@ -11,7 +11,7 @@ internal sealed class AuditFiles(string directory, string series, int maxFiles, 
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const string Suffix = ".jsonl";
 
-    /// <summary>Of the newest file; 0 until the directory was listed.</summary>
+    /// <summary>The newest file's number; 0 until the directory was listed.</summary>
     private long _number;
 
     public static void Serialize(AuditEntry entry, Stream lines)
@@ -20,7 +20,7 @@ internal sealed class AuditFiles(string directory, string series, int maxFiles, 
         lines.WriteByte((byte)'\n');
     }
 
-    /// <summary>Not for concurrent calls.</summary>
+    /// <summary>Not thread-safe.</summary>
     /// <exception cref="IOException">the lines may be missing or cut off</exception>
     public void Append(ReadOnlySpan<byte> lines)
     {
@@ -32,7 +32,7 @@ internal sealed class AuditFiles(string directory, string series, int maxFiles, 
             Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.ReadWrite | FileShare.Delete,
             UnixCreateMode = OwnerOnly, BufferSize = 0,
         });
-        // A crash or a full disk may have cut off the last line, which must not swallow the next one.
+        // A crash or a full disk may have truncated the last line, so start a new one.
         file.Position = Math.Max(file.Length - 1, 0);
         if (file.ReadByte() is not (-1 or '\n'))
             file.WriteByte((byte)'\n');

@@ -23,7 +23,7 @@ public sealed partial class AuditLog(string directory, TimeProvider time, ILogge
 
     internal long FileBytes { get; init; } = 8 * 1024 * 1024;
 
-    /// <summary>Separate from <see cref="Failures"/>, so that failing requests cannot push out the changes.</summary>
+    /// <summary>Separate from <see cref="Failures"/>, so that failed requests cannot rotate the changes away.</summary>
     private AuditFiles Changes => field ??= new(directory, "changes", maxFiles: 24, FileBytes);
 
     private AuditFiles Failures => field ??= new(directory, "failures", maxFiles: 8, FileBytes);

@@ -6,7 +6,7 @@ namespace Orchestrator.Core.Images;
 /// <summary>A range of bytes in an archive.</summary>
 public readonly record struct ArchiveRange(long Offset, long Length);
 
-/// <param name="Names">as the archive has them; possibly none</param>
+/// <param name="Names">as written in the archive; may be empty</param>
 /// <param name="Layers">one for each layer of the configuration; possibly compressed</param>
 public sealed record ArchivedImage(
     ImmutableArray<string> Names, ImageConfig Config, ImmutableArray<ArchiveRange> Layers);

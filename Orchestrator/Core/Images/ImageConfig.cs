@@ -37,9 +37,9 @@ public sealed record ImageConfig(ReadOnlyMemory<byte> Bytes, ImagePlatform Platf
 
     private static string Word(JsonElement root, string key)
     {
-        var word = root.TryGetProperty(key, out var value) ? value.GetString() ?? "" : "";
-        return word.Length <= 32 && word.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-')
-            ? word
+        var token = root.TryGetProperty(key, out var value) ? value.GetString() ?? "" : "";
+        return token.Length <= 32 && token.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-')
+            ? token
             : throw new InvalidDataException($"the image's {key} is not valid");
     }
 }

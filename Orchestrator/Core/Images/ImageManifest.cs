@@ -2,12 +2,12 @@ using System.Text.Json;
 
 namespace Orchestrator.Core.Images;
 
-/// <summary>What matters of a manifest, or of a list of them: which platforms it is for. Pure.</summary>
-/// <param name="Platforms">those that it names itself</param>
-/// <param name="Config">digest of the blob that names the platform of a single image; empty for a list</param>
+/// <summary>The platform information of an image manifest or manifest list. Pure.</summary>
+/// <param name="Platforms">the platforms of a manifest list; empty for a single image</param>
+/// <param name="Config">the digest of a single image's config blob, which has its platform; empty for a list</param>
 internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatform> Platforms, string Config)
 {
-    /// <summary>Docker's and OCI's, for one platform and for several.</summary>
+    /// <summary>The Docker and OCI media types of manifests and manifest lists.</summary>
     public static readonly ImmutableArray<string> Types =
     [
         "application/vnd.docker.distribution.manifest.v2+json",
@@ -16,18 +16,18 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
         "application/vnd.oci.image.manifest.v1+json",
     ];
 
-    /// <summary>Of a list: the digest of its first Linux image, or empty.</summary>
+    /// <summary>The digest of a manifest list's first Linux image; otherwise empty.</summary>
     public string FirstImage { get; private init; } = "";
 
-    /// <param name="contentType">as the registry calls it; it wins over what the manifest says of itself</param>
-    /// <exception cref="JsonException">it is none</exception>
+    /// <param name="contentType">the response's content type; it overrides the manifest's own media type</param>
+    /// <exception cref="JsonException">the JSON is not a manifest</exception>
     public static ImageManifest Read(ReadOnlyMemory<byte> json, string? contentType)
     {
         using var document = JsonDocument.Parse(json);
         var root = Object(document.RootElement);
         var type = Types.Contains(contentType ?? "") ? contentType! : Text(root, "mediaType");
         if (root.TryGetProperty("manifests", out var list) && list.ValueKind == JsonValueKind.Array)
-            return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsMeant).Distinct()], "")
+            return new ImageManifest(type, [.. list.EnumerateArray().Select(PlatformOf).Where(IsKnown).Distinct()], "")
             {
                 FirstImage = list.EnumerateArray().Where(entry => PlatformOf(entry).Os == "linux")
                     .Select(entry => Text(entry, "digest")).FirstOrDefault(digest => ImageName.IsDigest(digest), ""),
@@ -38,11 +38,11 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
             : throw new JsonException("expected a version 2 manifest or a manifest list");
     }
 
-    /// <summary>The blob that <see cref="Config"/> names.</summary>
+    /// <summary>Reads the platform from the blob that <see cref="Config"/> refers to.</summary>
     public static ImmutableArray<ImagePlatform> ReadConfig(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        return new[] { Platform(Object(document.RootElement)) }.Where(IsMeant).ToImmutableArray();
+        return new[] { Platform(Object(document.RootElement)) }.Where(IsKnown).ToImmutableArray();
     }
 
     /// <summary>The paths of the <c>VOLUME</c> instructions in the blob that <see cref="Config"/> names.</summary>
@@ -61,8 +61,8 @@ internal sealed record ImageManifest(string MediaType, ImmutableArray<ImagePlatf
     private static ImagePlatform Platform(JsonElement part) =>
         new(Text(part, "architecture"), Text(part, "os"), Text(part, "variant"));
 
-    /// <summary>Lists hold more than images: what was built how is of the platform <c>unknown</c>.</summary>
-    private static bool IsMeant(ImagePlatform platform) =>
+    /// <summary>Manifest lists also contain build attestations, which have the platform <c>unknown</c>.</summary>
+    private static bool IsKnown(ImagePlatform platform) =>
         platform.Os is { Length: > 0 } and not "unknown" && platform.Architecture is { Length: > 0 } and not "unknown";
 
     private static JsonElement Object(JsonElement value) =>

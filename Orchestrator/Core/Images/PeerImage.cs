@@ -6,10 +6,10 @@ namespace Orchestrator.Core.Images;
 /// A service's pinned image, which a node requests from its peers because it cannot pull it. An engine's export lacks
 /// the manifest that the digest identifies, so a copy cannot be verified. It therefore serves only this service.
 /// </summary>
-/// <param name="Image">as the spec names it</param>
+/// <param name="Image">the reference as written in the spec</param>
 public sealed record PeerImage(ServiceId Service, string Image)
 {
-    /// <summary>On nodes that exchange such copies, and that keep the layers of private images apart.</summary>
+    /// <summary>The label of nodes that exchange such copies, and isolate the layers of private images.</summary>
     public const string SupportLabel = PushedImage.LabelPrefix + "peers";
 
     private const string RequestPrefix = PushedImage.LabelPrefix + "requested.";

@@ -4,11 +4,11 @@ namespace Orchestrator.Core.Images;
 
 /// <summary>
 /// The names of images that belong to one namespace: <c>swarmnet-ns_blue_shop__web:2</c>. They have no slash, so they
-/// lie among Docker Hub's official images, where nobody can register them.
+/// resolve to Docker Hub's official images, where third parties cannot register them.
 /// </summary>
 public static class PrivateImages
 {
-    /// <param name="space">the name that users see, also for the default namespace</param>
+    /// <param name="space">the namespace's name as users see it, also for the default namespace</param>
     /// <param name="image">without a digest</param>
     /// <returns><c>name:tag</c></returns>
     public static string NameOf(string space, string image)
@@ -31,10 +31,10 @@ public static class PrivateImages
     }
 
     /// <summary>Only administrators push shared images, so those may reuse any layer.</summary>
-    /// <param name="names">of an image that the node has</param>
+    /// <param name="names">the names of an image on the node, whose layers would be reused</param>
     public static bool MayReuse(string image, params IEnumerable<string> names) => OwnerOf(image) is not { } owner
         || names.Any(name => !name.StartsWith('<') && (OwnerOf(name) ?? owner) == owner);
 
-    /// <summary>The one spelling of an image's name, without tag and digest.</summary>
+    /// <summary>The canonical form of an image's name, without tag and digest.</summary>
     public static string RepositoryOf(string image) => ImageName.NamesOf(image)[0];
 }

@@ -5,8 +5,8 @@ namespace Orchestrator.Core.Images;
 
 /// <summary>
 /// References to images that were pushed to the nodes instead of a registry: <c>app:1@sha256:…</c>. The digest is that
-/// of the image's configuration, with its last 16 digits replaced by a marker. The reference alone therefore says
-/// where the image comes from, and it survives every client that copies or pins the image of a service.
+/// of the image's configuration, with its last 16 digits replaced by a marker. The reference alone therefore identifies
+/// a pushed image, and survives every client that copies or pins the image of a service.
 /// </summary>
 public static class PushedReference
 {
@@ -28,7 +28,7 @@ public static class PushedReference
         ImageName.TryParse(image, out name) && name.Digest.StartsWith(Algorithm, StringComparison.Ordinal)
         && name.Digest.EndsWith(Marker, StringComparison.Ordinal);
 
-    /// <summary>The one spelling of a name and tag: <c>app:latest</c> for <c>docker.io/library/app</c>.</summary>
+    /// <summary>The canonical name and tag: <c>app:latest</c> for <c>docker.io/library/app</c>.</summary>
     public static string TagOf(ImageName name) => ImageName.NamesOf(name.Text)[1];
 
     /// <summary>

@@ -7,7 +7,7 @@ using System.Text.Json;
 namespace Orchestrator.Core.Images;
 
 /// <summary>Queries image registries directly, without an engine.</summary>
-/// <param name="network">called on the first request</param>
+/// <param name="network">creates the HTTP handler; called on the first request</param>
 /// <param name="insecure">all other registries require TLS</param>
 public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureRegistries insecure, TimeProvider time)
     : IDisposable
@@ -114,10 +114,10 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
     private async Task<T> GuardAsync<T>(string registry, Func<CancellationToken, Task<T>> run, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(TotalTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
-            return await run(either.Token);
+            return await run(linked.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {

@@ -30,7 +30,7 @@ public sealed class RegistryCredentials
     [JsonPropertyName("registrytoken")]
     public string? RegistryToken { get; init; }
 
-    /// <summary>The registry that they are for, with or without a scheme.</summary>
+    /// <summary>The registry that the credentials are for, with or without a scheme.</summary>
     [JsonPropertyName("serveraddress")]
     public string? Server { get; init; }
 

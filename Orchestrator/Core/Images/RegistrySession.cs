@@ -35,7 +35,7 @@ internal sealed class RegistrySession(
             ? new RegistryResponse(await ReadAsync(response, ct), response.Content.Headers.ContentType?.MediaType)
             : throw await RefusalAsync(response, ct), ct);
 
-    /// <returns>the manifest's descriptor; null if only a GET can give it, or the reason for a refusal</returns>
+    /// <returns>the manifest's descriptor; null if a GET is needed to get it, or to get the error message</returns>
     public Task<RegistryImage?> HeadAsync(string path, CancellationToken ct) =>
         RequestAsync(HttpMethod.Head, path, ImageManifest.Types, async response =>
         {
@@ -173,10 +173,10 @@ internal sealed class RegistrySession(
         {
             using var json = JsonDocument.Parse(body);
             var text = json.RootElement.GetProperty("errors")[0].GetProperty("message").GetString() ?? "";
-            var plain = new StringBuilder(text.Length);
+            var sanitized = new StringBuilder(text.Length);
             foreach (var c in text.Take(MaxReasonLength))
-                plain.Append(char.IsControl(c) ? ' ' : c);
-            return plain.Length == 0 ? null : plain.ToString();
+                sanitized.Append(char.IsControl(c) ? ' ' : c);
+            return sanitized.Length == 0 ? null : sanitized.ToString();
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException
             or IndexOutOfRangeException)

@@ -21,7 +21,7 @@ public sealed class LogLevels
     private static readonly ImmutableArray<string> HostingModules =
         ["Configuration", "Diagnostics", "Infrastructure", "NodeMembership", "Recovery", "Roles", "WebUi"];
 
-    private static readonly ImmutableArray<KeyValuePair<string, LogLevel>> Words =
+    private static readonly ImmutableArray<KeyValuePair<string, LogLevel>> Names =
     [
         new("trace", LogLevel.Trace), new("debug", LogLevel.Debug), new(Usual, LogLevel.Information),
         new("warning", LogLevel.Warning), new("error", LogLevel.Error),
@@ -39,14 +39,14 @@ public sealed class LogLevels
 
     /// <summary>In the format that <see cref="Set"/> accepts.</summary>
     public override string ToString() => string.Join(',', _choice.ByArea
-        .Select(area => $"{area.Key}={WordOf(area.Value)}").Prepend(WordOf(_choice.All)));
+        .Select(area => $"{area.Key}={NameOf(area.Value)}").Prepend(NameOf(_choice.All)));
 
     public bool Allows(string? category, LogLevel level)
     {
         var choice = _choice;
         var area = AreaOf(category);
-        if (!choice.ByArea.IsEmpty && choice.ByArea.TryGetValue(area, out var own))
-            return level >= own;
+        if (!choice.ByArea.IsEmpty && choice.ByArea.TryGetValue(area, out var areaLevel))
+            return level >= areaLevel;
         // The web server's per-request logs are only useful to its developers.
         return level >= choice.All && (area != Http || level >= LogLevel.Warning);
     }
@@ -84,20 +84,20 @@ public sealed class LogLevels
 
     private static LogLevel LevelOf(string text)
     {
-        var word = text.ToLower(CultureInfo.InvariantCulture) switch
+        var levelName = text.ToLower(CultureInfo.InvariantCulture) switch
         {
             "information" => Usual,
             "warn" => "warning",
             var other => other,
         };
-        foreach (var known in Words)
-            if (known.Key == word)
+        foreach (var known in Names)
+            if (known.Key == levelName)
                 return known.Value;
         throw new FormatException(
-            $"'{text}' is not a valid log level: use one of {string.Join(", ", Words.Select(known => known.Key))}");
+            $"'{text}' is not a valid log level: use one of {string.Join(", ", Names.Select(known => known.Key))}");
     }
 
-    private static string WordOf(LogLevel level) => Words.First(known => known.Value == level).Key;
+    private static string NameOf(LogLevel level) => Names.First(known => known.Value == level).Key;
 
     private sealed record Choice(LogLevel All, ImmutableSortedDictionary<string, LogLevel> ByArea);
 }

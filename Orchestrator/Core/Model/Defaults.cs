@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>Default settings. They are Docker's, unless a comment says otherwise.</summary>
+/// <summary>Default settings. They match Docker's unless noted.</summary>
 public static class Defaults
 {
     public const int TaskHistoryLimit = 5;
@@ -53,8 +53,7 @@ public static class Defaults
     /// <summary>The TLS port of the API, as in Docker.</summary>
     public const int ApiPort = 2376;
 
-    /// <summary>In the certificate of every manager's TLS listener, so a client can verify it under any address.
-    /// </summary>
+    /// <summary>In every manager's API certificate, so that a client can verify it under any address.</summary>
     public const string ApiServerName = "swarmnet-api";
 
     /// <summary>The web UI's TCP port, on loopback unless another address is set.</summary>

@@ -103,7 +103,7 @@ public sealed record ObjectMeta
     private readonly long _created;
     private readonly long _updated;
 
-    /// <summary>The log index that wrote the object; set by Apply, whatever the proposer wrote.</summary>
+    /// <summary>The log index that wrote the object. Apply overwrites the proposer's value.</summary>
     [Key(0)] public ulong Version { get; init; }
 
     [Key(1)] public DateTimeOffset CreatedAt { get => new(_created, TimeSpan.Zero); init => _created = value.UtcTicks; }

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>The warnings of every stack command that leaves the snapshots in a repository without a policy.</summary>
+/// <summary>Warnings for stack commands after which no backup policy refers to a volume's existing snapshots.</summary>
 public sealed record BackupAdvice(string Volume, string Location, string PasswordSecret)
 {
     public string? AccessKeySecret { get; init; }
@@ -29,8 +29,8 @@ public sealed record BackupAdvice(string Volume, string Location, string Passwor
             ("--access-key-secret", AccessKeySecret), ("--secret-key-secret", SecretKeySecret),
             ("--region", Region), ("--repository-ca", HasCertificates ? "FILE" : null),
         ];
-        var given = flags.Where(one => one.Value is { Length: > 0 })
-            .Select(one => $"{one.Flag} {ShellWords.Quote(one.Value!)}");
+        var given = flags.Where(flag => flag.Value is { Length: > 0 })
+            .Select(flag => $"{flag.Flag} {ShellWords.Quote(flag.Value!)}");
         return "Its existing snapshots are kept, so keep their password. While the secrets exist, list them with "
             + $"swarmnet volume snapshots {string.Join(' ', given)} {ShellWords.Quote(Volume)}";
     }

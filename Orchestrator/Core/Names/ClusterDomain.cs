@@ -11,6 +11,6 @@ public static class ClusterDomain
     public const string DnsServer = "kube-dns.kube-system";
 
     /// <summary><c>NAME.NAMESPACE.svc.cluster.local</c></summary>
-    /// <param name="space">as stored</param>
+    /// <param name="space">the namespace's name as stored</param>
     public static string FullName(string name, string space) => $"{name}.{Namespaces.FromStored(space)}.svc.{Zone}";
 }

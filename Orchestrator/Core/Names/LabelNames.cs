@@ -51,7 +51,7 @@ public static class LabelNames
     public const string TaskId = "swarmnet.task.id";
 
     /// <summary>
-    /// <c>TASK/NAME</c>, on every container of a pod but the main one. With the task's id, no image can supply it.
+    /// <c>TASK/NAME</c>, on a pod's containers except the main one. The task ID keeps an image from forging it.
     /// </summary>
     public const string Member = "swarmnet.task.member";
 

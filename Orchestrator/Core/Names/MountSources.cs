@@ -11,7 +11,7 @@ internal static class MountSources
         "/", "/dev", "/etc", "/home", "/media", "/mnt", "/opt", "/proc", "/run", "/srv", "/sys", "/tmp", "/usr", "/var",
         "/var/lib", "/var/lib/docker", "/var/log", "/var/run");
 
-    /// <summary>By the text alone: a manager cannot follow the symbolic links of other hosts.</summary>
+    /// <summary>Lexical only: a manager cannot follow the symbolic links of other hosts.</summary>
     public static string Normalize(string source)
     {
         if (!source.StartsWith('/'))
@@ -32,13 +32,13 @@ internal static class MountSources
     /// <summary>A volume's name, or a normalized path that may hold a service's own data.</summary>
     public static bool IsData(string source) => MayHoldData(source) && !IsSystemPath(source);
 
-    /// <summary>A normalized path through which a task reaches its host, whichever that is.</summary>
+    /// <summary>Whether a normalized path is a system path, which every host has.</summary>
     public static bool IsSystemPath(string source) =>
         SystemDirectories.Contains(source) || source.Split('/') is ["", "dev" or "proc" or "sys" or "run", ..];
 
     /// <summary>Whether two normalized sources are equal, or one contains the other.</summary>
-    public static bool Overlap(string one, string other) =>
-        one == other || Contains(one, other) || Contains(other, one);
+    public static bool Overlap(string path, string other) =>
+        path == other || Contains(path, other) || Contains(other, path);
 
     private static bool Contains(string outer, string inner) =>
         inner.Length > outer.Length && inner[outer.Length] == '/' && outer.StartsWith('/')

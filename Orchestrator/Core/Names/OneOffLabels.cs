@@ -7,7 +7,7 @@ public static class OneOffLabels
 {
     public const string Feature = "exec --new";
 
-    /// <summary>The id of the service that it is a copy of.</summary>
+    /// <summary>The ID of the service that the temporary service was copied from.</summary>
     public const string Source = "com.swarmnet.one-off.source";
 
     /// <summary>The id of the manager that serves the session.</summary>

@@ -10,6 +10,6 @@ public static class RolloutLabels
     public const string Published = "com.swarmnet.manifest.published";
 
     /// <param name="published">0 if the managers choose the number</param>
-    /// <param name="port">of the service name</param>
+    /// <param name="port">the port of the service name</param>
     public static string PortEntry(uint published, uint port, string protocol) => $"{published}:{port}/{protocol}";
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>How a service name or a published port leads to one slot of a service instead of all its tasks.</summary>
+/// <summary>Lets a service name or a published port target one slot of a service instead of all its tasks.</summary>
 public static class SlotTargets
 {
     private const string PortPrefix = "swarmnet.slot=";

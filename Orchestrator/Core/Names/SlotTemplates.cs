@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Core.Names;
 
-/// <summary>Volume names that stand for one volume of each replica.</summary>
+/// <summary>Volume name templates that expand to one volume for each replica.</summary>
 public static partial class SlotTemplates
 {
     public const string Slot = "{{.Task.Slot}}";
@@ -10,7 +10,7 @@ public static partial class SlotTemplates
     /// <summary>Gives all spellings of a slot or an ordinal one form, because they match the same names.</summary>
     public static string Normalize(string volume) => SlotOrOrdinal().Replace(volume, Slot);
 
-    /// <param name="pattern">a plain name, which may contain <see cref="Slot"/> once</param>
+    /// <param name="pattern">a volume name, which may contain <see cref="Slot"/> once</param>
     public static bool Matches(string pattern, string volume)
     {
         if (volume == pattern || pattern.Split(Slot) is not [var prefix, var suffix])

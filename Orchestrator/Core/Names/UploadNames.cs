@@ -4,8 +4,8 @@ namespace Orchestrator.Core.Names;
 public static class UploadNames
 {
     /// <summary>
-    /// Starts the target of a secret that holds a file bundle; a path in the container follows. The files fill the
-    /// volume that is mounted there. Without such a volume, they are mounted read-only.
+    /// The target prefix of a secret that holds a file bundle; a path in the container follows. The files are copied to
+    /// the volume that is mounted there. Without such a volume, they are mounted read-only.
     /// </summary>
     public const string Target = "swarmnet.files:";
 
@@ -15,6 +15,6 @@ public static class UploadNames
     /// <summary>Describes a volume's last upload. It is a file in the volume, so moves and backups keep it.</summary>
     public const string Record = ".swarmnet-files";
 
-    /// <summary>Starts the notice of a task whose volume did not take the uploaded files.</summary>
+    /// <summary>The prefix of a task's notice that the uploaded files were not copied to its volume.</summary>
     public const string NotApplied = "the uploaded files were not applied";
 }

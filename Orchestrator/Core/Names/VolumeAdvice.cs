@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>What to do about unavailable data. Commands that keep the data come before those that lose it.</summary>
+/// <summary>Remedies for unavailable data. Commands that keep the data come before those that lose it.</summary>
 public static class VolumeAdvice
 {
     /// <summary>For a volume that was deleted, or whose node is down or was removed.</summary>

@@ -16,9 +16,9 @@ public sealed partial record AuthAddress(string Url, string Name, string? Namesp
             || uri is not { Port: > 0, HostNameType: UriHostNameType.Dns or UriHostNameType.Basic })
             return new(null, "http://SERVICE:PORT/PATH with the name of a service, not a domain or an address; "
                 + "for another namespace, use SERVICE.NAMESPACE.swarmnet.internal");
-        var space = match.Groups["space"];
+        var ns = match.Groups["space"];
         return new(new AuthAddress(
-            text, match.Groups["name"].Value, space.Success ? space.Value : null, match.Groups["svc"].Success,
+            text, match.Groups["name"].Value, ns.Success ? ns.Value : null, match.Groups["svc"].Success,
             uri.Port));
     }
 

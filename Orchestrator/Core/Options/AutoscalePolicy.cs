@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The numbers are stored.</summary>
+/// <summary>The numeric values are persisted and must not change.</summary>
 public enum AutoscaleMetric
 {
     /// <summary>Per task, in cores.</summary>
@@ -30,13 +30,13 @@ public sealed record MetricTarget(AutoscaleMetric Metric, double Value, bool IsP
     public double PerTask(ServiceSpec spec) => IsPercent ? Value / 100 * AutoscaleOptions.BaseOf(Metric, spec) : Value;
 }
 
-/// <summary>The most replicas, or the highest percentage of them, that may be added or removed in a period.</summary>
+/// <summary>The maximum number or percentage of replicas that may be added or removed in a period.</summary>
 public sealed record ScalingRate(int Amount, bool IsPercent, TimeSpan Period);
 
 /// <summary>Which of several rates applies.</summary>
 public enum RateSelection
 {
-    /// <summary>The one that allows the largest change.</summary>
+    /// <summary>The rate that allows the largest change.</summary>
     Max,
 
     Min,
@@ -46,7 +46,7 @@ public enum RateSelection
 }
 
 /// <summary>The behavior in one direction. The defaults are those of Kubernetes.</summary>
-/// <param name="Window">how long the metrics must ask for a change before it is made</param>
+/// <param name="Window">the stabilization window: how long the metrics must recommend a change</param>
 public sealed record ScalingRules(TimeSpan Window, ImmutableArray<ScalingRate> Rates)
 {
     private static readonly TimeSpan DefaultPeriod = TimeSpan.FromSeconds(15);

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Options;
 /// <summary>Host names of routes.</summary>
 public static class DomainName
 {
-    /// <summary>Stands for every host that no other route names. It has no certificate, so it is plain HTTP.</summary>
+    /// <summary>Matches every host without a route of its own. It has no certificate, so it is HTTP only.</summary>
     public const string Any = "*";
 
     private const int MaxLength = 253;

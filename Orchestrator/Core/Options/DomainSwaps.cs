@@ -3,14 +3,14 @@ using Labels = System.Collections.Generic.IReadOnlyDictionary<string, string>;
 namespace Orchestrator.Core.Options;
 
 /// <summary>
-/// Services that exchange domains would wait for each other. One of them therefore first parks its routes under an
-/// unused path, which keeps its hosts, certificates and networks valid. Pure.
+/// Services that exchange domains would deadlock. A depth-first search finds each cycle. One service of the cycle first
+/// parks its routes: it moves them to an unused path, which keeps its hosts, certificates and networks valid. Pure.
 /// </summary>
 internal static class DomainSwaps
 {
     private const string ParkingPath = "/.swarmnet-moving";
 
-    /// <returns>by the name of one service in each cycle, its temporary label for the domains</returns>
+    /// <returns>the temporary domain label of one service in each cycle, by service name</returns>
     public static Dictionary<string, string> Park(IReadOnlyList<Update> updates)
     {
         var owners = updates.SelectMany(update => RoutesOf(update.Stored), (update, route) => (route, update))

@@ -26,20 +26,20 @@ public static class LabelWarnings
     {
         if (!HasCandidates(spec.Labels) && !spec.Template.AnyContainer(one => HasCandidates(one.Labels)))
             return [];
-        var ofService = Candidates(spec.Labels).Where(label => !ServiceLabels.Contains(label))
+        var serviceWarnings = Candidates(spec.Labels).Where(label => !ServiceLabels.Contains(label))
             .Select(label => Warning("service", label, ServiceLabels));
         // Compose files often give the service and its containers the same labels; the option then applies.
         var container = spec.Template.Container.Labels;
-        var ofContainer = Candidates(container)
+        var containerWarnings = Candidates(container)
             .Where(label => ServiceOptions.Find(label) is not { AllowedOnContainer: true }
                 && spec.Labels.GetValueOrDefault(label) != container[label])
             .Select(label => Warning("container", label, ServiceLabels));
-        var ofPod = spec.Template.PodContainers().SelectMany(member => Candidates(member.Container.Labels)
+        var podWarnings = spec.Template.PodContainers().SelectMany(member => Candidates(member.Container.Labels)
             .Where(label => member.Options.GetValueOrDefault(label) != member.Container.Labels[label])
             .Select(label => $"container {member.Name}: " + (PerContainerOptions.Contains(label)
                 ? $"container label {label} has no effect: set it as an option of the container"
                 : Warning("container", label, ServiceLabels))));
-        return ofService.Concat(ofContainer).Concat(ofPod).Take(MaxWarnings)
+        return serviceWarnings.Concat(containerWarnings).Concat(podWarnings).Take(MaxWarnings)
             .Select(warning => spec.Name.Length == 0 ? warning : $"{spec.Name}: {warning}");
     }
 

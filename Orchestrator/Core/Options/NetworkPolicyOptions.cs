@@ -60,7 +60,7 @@ public static class NetworkPolicyOptions
         "swarmnet.allow-from",
         ItemList("service", CallerName.Parse, "[NAMESPACE/]SERVICE[:PORT], *:PORT, or none", MaxCallers) with
         {
-            // It has a flag of its own, which keeps the service closed when the last item is removed.
+            // The list has its own flag, which keeps the service closed to callers when the last item is removed.
             ItemKey = null,
         })
     {
@@ -82,7 +82,7 @@ public static class NetworkPolicyOptions
     /// <returns>null if the labels set no policy</returns>
     public static NetworkPolicy? Read(IReadOnlyDictionary<string, string> labels)
     {
-        // An invalid list, stored by a version that did not know the label, allows nobody.
+        // An invalid list, stored by a version that did not know the label, denies all callers.
         var restricts = labels.ContainsKey(AllowFrom.Label);
         var (ingress, egress) = (BandwidthIn.Read(labels), BandwidthOut.Read(labels));
         return restricts || ingress > 0 || egress > 0

@@ -2,7 +2,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Options;
 
-/// <summary>The options that run only on nodes whose daemon allows them, and the abilities that report this.</summary>
+/// <summary>Maps the kinds of host access that a daemon must allow to the agent abilities that report them.</summary>
 public static class NodeAllowances
 {
     public const string Flag = "--allow-host-access";
@@ -17,7 +17,7 @@ public static class NodeAllowances
     /// <exception cref="FormatException">a value is unknown</exception>
     public static AgentAbilities Parse(string text) => text.Split(',', StringSplitOptions.TrimEntries).Aggregate(
         AgentAbilities.None,
-        (all, word) => Array.Find(All, known => known.Word == word) is { Word: not null } found
+        (all, name) => Array.Find(All, known => known.Word == name) is { Word: not null } found
             ? all | found.Ability
             : throw new FormatException("expected privileged, devices or host-pid"));
 

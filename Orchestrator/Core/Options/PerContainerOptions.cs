@@ -19,7 +19,7 @@ public static class PerContainerOptions
         ServiceOptions.Devices.Label, ServiceOptions.AppArmorProfile.Label, ServiceOptions.DockerSocket.Label,
     ];
 
-    /// <summary>All of them, for messages.</summary>
+    /// <summary>The labels of all per-container options, for messages.</summary>
     public static string List => string.Join(", ", ProbePrefixes.Select(prefix => prefix + "*").Concat(Labels));
 
     public static bool Contains(string label) => IsProbe(label) || Labels.Contains(label);

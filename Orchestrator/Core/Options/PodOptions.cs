@@ -64,6 +64,6 @@ public static class PodOptions
         Empty = "",
     };
 
-    /// <summary>A shell line may start with <c>[</c> too, but then with a space after it, and is no JSON.</summary>
+    /// <summary>A shell command may also start with <c>[</c>, but then a space follows and it is not JSON.</summary>
     private static bool IsArray(string text) => text is ['[', '"' or ']', ..] || !ProbeSyntax.ArgumentsOf(text).IsEmpty;
 }

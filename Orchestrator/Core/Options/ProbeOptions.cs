@@ -22,8 +22,8 @@ public sealed class ProbeOptions
     private readonly ServiceOption<bool> _followsRedirects;
     private readonly ServiceOption<int>? _successes;
 
-    /// <param name="name">in labels and flags</param>
-    /// <param name="kind">in help</param>
+    /// <param name="name">the probe's name in labels and flags</param>
+    /// <param name="kind">the probe's name in help texts</param>
     internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
     {
         var isRole = name == "primary";
@@ -56,7 +56,7 @@ public sealed class ProbeOptions
             $"Follow redirects to the same host in an HTTP {kind} probe");
         All = [.. Targets, _interval, _timeout, _startPeriod, _retries, _initialDelay, _headers, _followsRedirects];
         if (isRole)
-            All = All.Remove(_startPeriod); // a failure is no fault, so there is nothing to excuse
+            All = All.Remove(_startPeriod); // a failed role probe is normal, so it needs no grace period
         if (name == "ready")
         {
             _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", PodsFormat,
@@ -82,10 +82,10 @@ public sealed class ProbeOptions
 
     public string Prefix { get; }
 
-    /// <summary>Mutually exclusive, in the order of <see cref="ProbeWay"/>.</summary>
+    /// <summary>Mutually exclusive, in the order of <see cref="ProbeKind"/>.</summary>
     public ImmutableArray<ServiceOption<string?>> Targets { get; }
 
-    public ServiceOption Http => Targets[(int)ProbeWay.Http];
+    public ServiceOption Http => Targets[(int)ProbeKind.Http];
 
     /// <summary>The settings that only an HTTP probe may have.</summary>
     public ImmutableArray<ServiceOption> HttpSettings => [_headers, _followsRedirects];
@@ -109,9 +109,9 @@ public sealed class ProbeOptions
     /// <returns>null if the service does not have this probe</returns>
     public TaskProbe? Read(IReadOnlyDictionary<string, string> labels)
     {
-        for (var way = 0; way < Targets.Length; way++)
-            if (Targets[way].Read(labels) is { } target)
-                return new TaskProbe((ProbeWay)way, target, new HealthCheck
+        for (var index = 0; index < Targets.Length; index++)
+            if (Targets[index].Read(labels) is { } target)
+                return new TaskProbe((ProbeKind)index, target, new HealthCheck
                 {
                     Interval = _interval.Read(labels),
                     Timeout = _timeout.Read(labels),

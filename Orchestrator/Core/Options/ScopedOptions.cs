@@ -11,7 +11,7 @@ public static class ScopedOptions
     public static IEnumerable<(string Host, string Path)> ScopesOf(ServiceSpec spec)
     {
         var paths = RouteOptions.Scoped.Of(spec).ToLookup(item => item.Host, item => item.Path);
-        return from host in paths.Select(same => same.Key).Prepend("").Distinct()
+        return from host in paths.Select(byHost => byHost.Key).Prepend("").Distinct()
                from path in paths[""].Prepend("").Union(paths[host])
                select (host, path);
     }

@@ -62,7 +62,7 @@ public sealed class ServiceOption<T>(string label, OptionType<T> type, string? d
 
     /// <summary>
     /// Keyed by the identity of the label's value, so an entry cannot go stale, is shared by copies of a spec, and is
-    /// collected with them. Enumerations have no cache: comparing a few words is cheaper.
+    /// collected with them. Enumerations have no cache: comparing a few strings is cheaper.
     /// </summary>
     private readonly ConditionalWeakTable<string, StrongBox<T>>? _cache = type.Choices.IsEmpty ? [] : null;
 

@@ -6,8 +6,8 @@ namespace Orchestrator.Core.Plugins;
 public interface IPlugins
 {
     /// <summary>
-    /// Yields the enabled plugins that run on this node, by name: at once, and after each change. On a manager, code
-    /// that has a state takes the records from there instead (<c>StateSnapshot.PluginsFor</c>).
+    /// Yields this node's enabled plugins by name, immediately and after each change. Manager code that has a state
+    /// snapshot uses <c>StateSnapshot.PluginsFor</c> instead.
     /// </summary>
     IAsyncEnumerable<ImmutableArray<PluginRecord>> WatchAsync(CancellationToken ct);
 
@@ -26,7 +26,7 @@ public interface IPlugins
     ILocalPlugin StartLocal(string name, ExtensionPoints point, IReadOnlyDictionary<string, string> settings);
 }
 
-/// <summary>Disposing of it stops the process.</summary>
+/// <summary>A plugin process that runs from local settings until it is disposed.</summary>
 public interface ILocalPlugin : IAsyncDisposable
 {
     /// <inheritdoc cref="IPlugins.CallAsync"/>

@@ -38,8 +38,8 @@ internal sealed class PluginDirectory(string root)
         var path = Path.Combine(FolderOf(name), ManifestFile);
         try
         {
-            if (!PluginWords.IsName(name))
-                return Unusable(PluginPhase.Invalid, $"not a valid plugin name: {PluginWords.NameRule}");
+            if (!PluginTerms.IsName(name))
+                return Unusable(PluginPhase.Invalid, $"not a valid plugin name: {PluginTerms.NameRule}");
             if (FileCalls.Stat(path, followsLink: true) is null)
                 return Unusable(PluginPhase.Missing, $"{path} does not exist");
             TrustedFiles.RequireTree(FolderOf(name));

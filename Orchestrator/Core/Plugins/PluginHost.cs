@@ -7,34 +7,34 @@ using Orchestrator.Core.Primitives;
 namespace Orchestrator.Core.Plugins;
 
 /// <summary>
-/// Owns one <see cref="PluginRunner"/> for each plugin that this daemon is meant to run. It has no loop of its own,
-/// and no method but the calls waits for a plugin.
+/// Owns one <see cref="PluginRunner"/> for each plugin that this daemon should run. It has no loop of its own. Only
+/// calls and disposal wait for a plugin.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, ILogger log) : IPlugins, IAsyncDisposable
 {
     private readonly PluginDirectory _directory = new(options.PluginDirectory);
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<PluginRunner> _locals = [];
 
-    /// <summary>By plugin: the stop of its last runner.</summary>
+    /// <summary>The task that stops each plugin's previous runner, by plugin name.</summary>
     private readonly Dictionary<string, Task> _stops = new(StringComparer.Ordinal);
 
-    private volatile Roster _roster = new([]);
+    private volatile RunnerSet _current = new([]);
     private ImmutableArray<PluginRecord> _assigned = [];
     private ImmutableArray<PluginRecord>? _replicated;
     private int _localCount;
     private bool _isDisposed;
 
     /// <summary>The plugins that the cluster has enabled for this node.</summary>
-    public ImmutableArray<PluginReport> Supervised => [.. _roster.Runners.Select(runner => runner.Report)];
+    public ImmutableArray<PluginReport> Supervised => [.. _current.Runners.Select(runner => runner.Report)];
 
     /// <summary>The plugins of <see cref="StartLocal"/>.</summary>
     public ImmutableArray<PluginReport> Local
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
                 return [.. _locals.Select(runner => runner.Report)];
         }
     }
@@ -45,7 +45,7 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
     /// <summary>Sets the plugins that the agent's session has delivered.</summary>
     public void Assign(ImmutableArray<PluginRecord> plugins)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _assigned = plugins;
             Reconcile();
@@ -56,7 +56,7 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
     /// <param name="plugins">null when the node stops being a manager</param>
     public void Replicate(ImmutableArray<PluginRecord>? plugins)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _replicated = plugins;
             Reconcile();
@@ -89,23 +89,23 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
     {
         while (true)
         {
-            var roster = _roster;
-            yield return [.. roster.Runners.Select(runner => runner.Record)];
-            await roster.Replaced.Task.WaitAsync(ct);
+            var current = _current;
+            yield return [.. current.Runners.Select(runner => runner.Record)];
+            await current.Replaced.Task.WaitAsync(ct);
         }
     }
 
     public Task<PluginResponse> CallAsync(PluginRecord plugin, PluginCall request, CancellationToken ct) =>
         WithinLimitAsync(plugin, request, async timeout =>
         {
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
             while (true)
             {
-                var roster = _roster;
-                if (roster.Find(plugin.Name) is { } runner && runner.Record.Meta.Version >= plugin.Meta.Version
+                var current = _current;
+                if (current.Find(plugin.Name) is { } runner && runner.Record.Meta.Version >= plugin.Meta.Version
                     && await runner.CallAsync(request, timeout, ct) is { } response)
                     return response;
-                await roster.Replaced.Task.WaitAsync(either.Token);
+                await current.Replaced.Task.WaitAsync(linked.Token);
             }
         }, ct);
 
@@ -121,7 +121,7 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
             : found.Error;
         if (problem is not null)
             throw new PluginUnavailableException(name, problem);
-        lock (_gate)
+        lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _locals.Add(new PluginRunner(
@@ -133,7 +133,7 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
     public async ValueTask DisposeAsync()
     {
         Task[] stops;
-        lock (_gate)
+        lock (_lock)
         {
             _isDisposed = true;
             Reconcile();
@@ -147,14 +147,14 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
 
     private void Reconcile()
     {
-        var (old, wanted) = (_roster, _isDisposed ? [] : _replicated ?? _assigned);
+        var (old, wanted) = (_current, _isDisposed ? [] : _replicated ?? _assigned);
         var outdated = old.Runners.RemoveAll(runner => wanted.Any(
             plugin => plugin.Name == runner.Record.Name && plugin.Meta.Version == runner.Record.Meta.Version));
         if (outdated.IsEmpty && wanted.Length == old.Runners.Length)
             return;
         foreach (var runner in outdated)
             _stops[runner.Record.Name] = StopAsync(runner);
-        _roster = new Roster(
+        _current = new RunnerSet(
         [
             .. wanted.Select(plugin => old.Find(plugin.Name) is { } kept && !outdated.Contains(kept)
                 ? kept
@@ -186,14 +186,14 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
 
     private async Task StopLocalAsync(PluginRunner runner)
     {
-        bool isOurs;
-        lock (_gate)
-            isOurs = _locals.Remove(runner);
-        if (isOurs)
+        bool wasRemoved;
+        lock (_lock)
+            wasRemoved = _locals.Remove(runner);
+        if (wasRemoved)
             await runner.DisposeAsync();
     }
 
-    private sealed record Roster(ImmutableArray<PluginRunner> Runners)
+    private sealed record RunnerSet(ImmutableArray<PluginRunner> Runners)
     {
         public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -7,7 +7,7 @@ internal sealed record PluginHostOptions(string PluginDirectory, string SocketDi
     /// <summary>From the start of the process to its response to the first request.</summary>
     public TimeSpan StartTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Between health probes, and between looks at the plugin's files.</summary>
+    /// <summary>The interval of health probes, and of checks for changed plugin files.</summary>
     public TimeSpan ProbeInterval { get; init; } = TimeSpan.FromSeconds(5);
 
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromSeconds(3);

@@ -52,8 +52,8 @@ internal static class PluginManifestReader
                 + $"{PluginManifest.CurrentProtocol}, not {number}");
         RequireKnown(root, "", Fields);
         var name = Text(root, "", "name");
-        if (!PluginWords.IsName(name))
-            throw new FormatException($"name: {PluginWords.NameRule}");
+        if (!PluginTerms.IsName(name))
+            throw new FormatException($"name: {PluginTerms.NameRule}");
         return new PluginManifest
         {
             Name = name,
@@ -71,11 +71,11 @@ internal static class PluginManifestReader
 
     private static ExtensionPoints PointOf(string text)
     {
-        foreach (var point in PluginWords.AllPoints)
-            if (PluginWords.Of(point)[0] == text)
+        foreach (var point in PluginTerms.AllPoints)
+            if (PluginTerms.Of(point)[0] == text)
                 return point;
         throw new FormatException($"extensionPoints: unknown value \"{text}\": use "
-            + string.Join(", ", PluginWords.Of(~ExtensionPoints.None)));
+            + string.Join(", ", PluginTerms.Of(~ExtensionPoints.None)));
     }
 
     private static ImmutableArray<string> CommandOf(JsonElement root)

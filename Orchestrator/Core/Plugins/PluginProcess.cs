@@ -9,8 +9,8 @@ namespace Orchestrator.Core.Plugins;
 internal sealed class PluginProcess : IDisposable
 {
     /// <summary>
-    /// The subshell waits for the end of a pipe that only the daemon holds open, and then kills the group. So no
-    /// process survives the daemon, even after SIGKILL, and the group's id is not reused while the daemon may signal
+    /// The subshell waits for EOF on a pipe that only the daemon holds open, and then kills the process group. So no
+    /// process survives the daemon, even after SIGKILL, and the group ID is not reused while the daemon may signal
     /// it. The plugin does not inherit the daemon's protection from the OOM killer.
     /// </summary>
     private const string Launcher = """
@@ -23,7 +23,7 @@ internal sealed class PluginProcess : IDisposable
     private readonly ChildProcess _process;
 
     /// <param name="command">the program's full path and its arguments</param>
-    /// <exception cref="System.ComponentModel.Win32Exception">it cannot be started</exception>
+    /// <exception cref="System.ComponentModel.Win32Exception">the process cannot be started</exception>
     public PluginProcess(IEnumerable<string> command, string folder, string socket)
     {
         var start = new ProcessStartInfo(
@@ -56,7 +56,7 @@ internal sealed class PluginProcess : IDisposable
         _ = LibC.kill(-_process.Id, LibC.SIGTERM);
         await Exited.WaitAsync(grace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _ = LibC.kill(-_process.Id, LibC.SIGKILL);
-        _process.Input.Close(); // for a group that did not exist yet
+        _process.Input.Close(); // covers a process group that did not exist yet when it was signalled
         await Exited.WaitAsync(grace, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>The calls to one running process, and what they show about its health.</summary>
+/// <summary>Sends calls to one running plugin process, and tracks its health from their results.</summary>
 internal sealed class PluginSession(PluginConnection connection)
 {
     /// <summary>Consecutive failed probes, or timed-out calls, after which the plugin is restarted.</summary>
@@ -20,15 +20,15 @@ internal sealed class PluginSession(PluginConnection connection)
     public async Task<PluginResponse> CallAsync(PluginCall call, CancellationToken timeout, CancellationToken ct)
     {
         var timeouts = Volatile.Read(ref _timeouts);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(timeout, ct);
         try
         {
-            var response = await connection.PostAsync(call, either.Token);
+            var response = await connection.PostAsync(call, linked.Token);
             Volatile.Write(ref _timeouts, 0);
             _error = "";
             return response.Status < 500 ? response : throw new IOException(response.Error);
         }
-        catch (IOException e) when (!either.IsCancellationRequested)
+        catch (IOException e) when (!linked.IsCancellationRequested)
         {
             _error = $"the last call ({call.Route}) failed: {e.Message}";
             throw;

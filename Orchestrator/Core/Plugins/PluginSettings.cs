@@ -31,7 +31,7 @@ internal static class PluginSettings
     {
         var lacking = record.Points & ~manifest.Points;
         if (lacking != ExtensionPoints.None)
-            return $"version {manifest.Version} lacks the extension point {string.Join(", ", PluginWords.Of(lacking))}";
+            return $"version {manifest.Version} lacks the extension point {string.Join(", ", PluginTerms.Of(lacking))}";
         return manifest.Settings.FirstOrDefault(
             setting => setting.Required && record.Settings.GetValueOrDefault(setting.Name, "").Length == 0) is { } unset
             ? $"the required setting \"{unset.Name}\" is not set"

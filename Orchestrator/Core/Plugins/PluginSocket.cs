@@ -6,7 +6,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Plugins;
 
-/// <summary>The place for one process's socket, in a directory that only the daemon's user can enter.</summary>
+/// <summary>The path of one process's socket, in a directory that only the daemon's user can enter.</summary>
 [SupportedOSPlatform("linux")]
 internal sealed class PluginSocket : IDisposable
 {
@@ -28,7 +28,7 @@ internal sealed class PluginSocket : IDisposable
             : $"/proc/{LibC.getpid()}/fd/{_directory.DangerousGetHandle()}/{name}";
     }
 
-    /// <summary>Fits a socket address: a longer path is replaced by one through the daemon's descriptor.</summary>
+    /// <summary>The socket's path. If that is too long for a socket address, an equivalent path under /proc.</summary>
     public string Address { get; }
 
     public void Dispose()

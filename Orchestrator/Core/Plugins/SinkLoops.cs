@@ -21,11 +21,11 @@ internal sealed partial class SinkLoops(
         {
             await foreach (var enabled in plugins.WatchAsync(ct))
             {
-                var wanted = enabled.Where(plugin => plugin.Serves(point))
+                var desired = enabled.Where(plugin => plugin.Serves(point))
                     .ToDictionary(plugin => (plugin.Name, plugin.Meta.Version));
-                foreach (var key in running.Keys.Except(wanted.Keys).ToArray())
+                foreach (var key in running.Keys.Except(desired.Keys).ToArray())
                     await StopAsync(key);
-                foreach (var (key, plugin) in wanted.Where(pair => !running.ContainsKey(pair.Key)))
+                foreach (var (key, plugin) in desired.Where(pair => !running.ContainsKey(pair.Key)))
                 {
                     var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
                     running[key] = (stop, FeedAsync(plugin, stop.Token));

@@ -20,24 +20,24 @@ internal static class TrustedFiles
     public static void RequireTree(string folder)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        var open = new Stack<string>([Resolve(folder)]);
-        while (open.TryPop(out var path))
+        var pending = new Stack<string>([Resolve(folder)]);
+        while (pending.TryPop(out var path))
         {
-            if (!seen.Add(path) || FileCalls.Stat(path, followsLink: false) is not { } facts)
+            if (!seen.Add(path) || FileCalls.Stat(path, followsLink: false) is not { } stat)
                 continue;
             if (seen.Count > MaxEntries)
                 throw new IOException($"{folder} has more than {MaxEntries} files");
-            Require(path, facts, allowsSticky: false);
-            if (facts.Kind == PathKind.Link)
-                open.Push(Resolve(path));
-            else if (facts.Kind == PathKind.Directory)
+            Require(path, stat, allowsSticky: false);
+            if (stat.Kind == PathKind.Link)
+                pending.Push(Resolve(path));
+            else if (stat.Kind == PathKind.Directory)
                 foreach (var entry in Directory.EnumerateFileSystemEntries(path))
-                    open.Push(entry);
+                    pending.Push(entry);
         }
     }
 
-    /// <summary>Follows the links of an absolute path, and checks each step.</summary>
-    /// <exception cref="IOException">others can change a step, or it does not exist</exception>
+    /// <summary>Follows the links of an absolute path, and checks each path component.</summary>
+    /// <exception cref="IOException">a component does not exist, or other users can change it</exception>
     public static string Resolve(string path)
     {
         var (current, links) = ("/", 0);
@@ -46,9 +46,9 @@ internal static class TrustedFiles
         while (parts.TryPop(out var part))
         {
             var next = Path.GetFullPath(Path.Join(current, part));
-            var facts = FileCalls.Stat(next, followsLink: false) ?? throw new IOException($"{next} does not exist");
-            Require(next, facts, allowsSticky: true);
-            if (facts.Kind != PathKind.Link)
+            var stat = FileCalls.Stat(next, followsLink: false) ?? throw new IOException($"{next} does not exist");
+            Require(next, stat, allowsSticky: true);
+            if (stat.Kind != PathKind.Link)
                 current = next;
             else if (++links > MaxLinks)
                 throw new IOException($"{path} has too many levels of symbolic links");
@@ -66,13 +66,13 @@ internal static class TrustedFiles
     }
 
     /// <param name="allowsSticky">others can add entries to a sticky directory, but cannot replace ours</param>
-    private static void Require(string path, FileFacts facts, bool allowsSticky)
+    private static void Require(string path, FileStat stat, bool allowsSticky)
     {
-        if (facts.User != 0 && facts.User != (int)LibC.geteuid())
-            throw new IOException($"{path} belongs to user {(uint)facts.User}, not to root or the daemon's user: "
+        if (stat.User != 0 && stat.User != (int)LibC.geteuid())
+            throw new IOException($"{path} belongs to user {(uint)stat.User}, not to root or the daemon's user: "
                 + "change its owner with chown");
-        var isSticky = facts.Kind == PathKind.Directory && facts.Mode.HasFlag(UnixFileMode.StickyBit);
-        if (facts.Kind != PathKind.Link && (facts.Mode & OthersWrite) != 0 && !(isSticky && allowsSticky))
+        var isSticky = stat.Kind == PathKind.Directory && stat.Mode.HasFlag(UnixFileMode.StickyBit);
+        if (stat.Kind != PathKind.Link && (stat.Mode & OthersWrite) != 0 && !(isSticky && allowsSticky))
             throw new IOException($"{path} is writable by its group or by all users: run chmod go-w on it");
     }
 }

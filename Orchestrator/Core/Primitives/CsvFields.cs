@@ -2,21 +2,20 @@ using System.Text;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary><c>key=value,key=value</c> as --mount, --publish and their like use it; a field in double quotes may hold
-/// commas.</summary>
+/// <summary>Parses <c>key=value,key=value</c>, as in --mount and --publish. A quoted field may hold commas.</summary>
 public static class CsvFields
 {
     public static IReadOnlyList<KeyValuePair<string, string?>> ParsePairs(string text) =>
         Split(text).Select(ToPair).ToList();
 
-    /// <summary>The key in lower case; the value null when there is no <c>=</c>.</summary>
+    /// <summary>The key is converted to lower case. The value is null when there is no <c>=</c>.</summary>
     private static KeyValuePair<string, string?> ToPair(string field)
     {
-        var at = field.IndexOf('=', StringComparison.Ordinal);
-        var key = (at < 0 ? field : field[..at]).Trim().ToLowerInvariant();
+        var equals = field.IndexOf('=', StringComparison.Ordinal);
+        var key = (equals < 0 ? field : field[..equals]).Trim().ToLowerInvariant();
         return key.Length == 0
             ? throw new FormatException($"the field \"{field}\" has no key: write key=value,key=value")
-            : new(key, at < 0 ? null : field[(at + 1)..]);
+            : new(key, equals < 0 ? null : field[(equals + 1)..]);
     }
 
     public static IReadOnlyList<string> Split(string text)

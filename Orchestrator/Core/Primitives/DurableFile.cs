@@ -29,7 +29,7 @@ public static class DurableFile
     }
 
     /// <summary>Syncs a large file that was written under a temporary name, and renames it.</summary>
-    /// <param name="written">still open, and in the same directory</param>
+    /// <param name="written">the temporary file, still open and in the target's directory</param>
     /// <exception cref="IOException">a disk error, or the target exists and must not be overwritten</exception>
     public static void Publish(FileStream written, string path, bool overwrite)
     {
@@ -52,7 +52,7 @@ public static class DurableFile
     public static void FlushDirectory(string path)
     {
         if (!OperatingSystem.IsLinux())
-            return; // only the client runs there, and its files are still replaced atomically
+            return; // only the client runs on other systems, and its files are still replaced atomically
         using var directory = LibC.open(path, LibC.O_RDONLY | LibC.O_CLOEXEC);
         Check(directory.IsInvalid ? -1 : Posix.fsync(directory), path);
     }

@@ -9,7 +9,7 @@ internal class FilterSet
 
     public IEnumerable<string> Keys => Values.Keys;
 
-    /// <summary>The values of a key; empty = not filtered by it.</summary>
+    /// <summary>The values of a key; empty if the key is not filtered.</summary>
     public IReadOnlyList<string> this[string key] => Values.TryGetValue(key, out var list) ? list : [];
 
     /// <param name="pairs">validated pairs, such as <c>service=web</c></param>
@@ -21,13 +21,13 @@ internal class FilterSet
         return filters;
     }
 
-    /// <summary>No value is asked for, or one of them fits.</summary>
-    public bool Any(string key, Func<string, bool> fits) => this[key] is { Count: 0 } || this[key].Any(fits);
+    /// <summary>True if the key is not filtered, or one of its values matches.</summary>
+    public bool Any(string key, Func<string, bool> matches) => this[key] is { Count: 0 } || this[key].Any(matches);
 
     public bool AnyPrefix(string key, string actual) =>
         Any(key, prefix => actual.StartsWith(prefix, StringComparison.Ordinal));
 
-    /// <summary>Each <c>name</c> is there and each <c>name=value</c> equal.</summary>
+    /// <summary>True if every <c>name</c> filter names a label, and every <c>name=value</c> filter matches.</summary>
     public bool Labels(string key, IReadOnlyDictionary<string, string> labels) =>
         this[key].All(wanted => HasLabel(labels, wanted));
 

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>Generates object IDs: 25 characters of <c>[0-9a-z]</c>, about 129 random bits.</summary>
-/// <remarks>Injected wherever a transaction is built; the id then travels inside the transaction.</remarks>
+/// <remarks>Injected wherever a transaction is built. The ID is then stored in the transaction.</remarks>
 public sealed class IdSource(Action<Span<byte>> fill)
 {
     public const int Length = 25;
@@ -23,7 +23,6 @@ public sealed class IdSource(Action<Span<byte>> fill)
         return ToBase36(bytes, Length + 2)[2..];
     }
 
-    /// <summary>Fills with random bytes.</summary>
     public void Fill(Span<byte> bytes) => fill(bytes);
 
     /// <summary>128 random bits.</summary>

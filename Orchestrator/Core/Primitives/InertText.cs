@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>Makes a task's output safe to quote: it cannot control a terminal or start a line of its own.</summary>
+/// <summary>Sanitizes a task's output for quoting, so that it cannot control a terminal or start a new line.</summary>
 public static partial class InertText
 {
     public static string Of(string text) => Controls().Replace(text.ReplaceLineEndings(" ").Replace('\t', ' '), "");

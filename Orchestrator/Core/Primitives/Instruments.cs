@@ -17,7 +17,7 @@ public static class Instruments
     public const string MeterName = "swarmnet";
 
     /// <summary>Bucket bounds in seconds: Docker's, extended at both ends.</summary>
-    private static readonly InstrumentAdvice<double> Times = new()
+    private static readonly InstrumentAdvice<double> DurationBuckets = new()
     {
         HistogramBucketBoundaries =
         [
@@ -29,7 +29,7 @@ public static class Instruments
 
     /// <summary>A histogram of durations.</summary>
     public static Histogram<double> Seconds(string name, string help) =>
-        ProcessMeter.CreateHistogram(name, unit: null, help, tags: null, Times);
+        ProcessMeter.CreateHistogram(name, unit: null, help, tags: null, DurationBuckets);
 
     public static Counter<long> Count(string name, string help) => ProcessMeter.CreateCounter<long>(name, null, help);
 

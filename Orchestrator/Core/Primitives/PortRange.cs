@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>One port, or several in a row: <c>8080</c>, <c>8080-8085</c>.</summary>
+/// <summary>A port or a range of ports: <c>8080</c>, <c>8080-8085</c>.</summary>
 public readonly record struct PortRange(uint First, int Count)
 {
     private const uint MaxPort = 65535;

@@ -43,6 +43,6 @@ public static class SavedText
         }
     }
 
-    private static FormatException EncodingError(int linesBefore, string why) =>
-        new($"line {linesBefore + 1}: {why}: save the file as UTF-8");
+    private static FormatException EncodingError(int linesBefore, string reason) =>
+        new($"line {linesBefore + 1}: {reason}: save the file as UTF-8");
 }

@@ -29,7 +29,7 @@ public static class ShellWords
                 '\'' => TakeQuoted(text, i, word, escapes: false),
                 '"' => TakeQuoted(text, i, word, escapes: true),
                 '\\' => TakeEscaped(text, i, word),
-                _ => TakePlain(text, i, word),
+                _ => TakeLiteral(text, i, word),
             };
         }
         Finish(words, ref word);
@@ -43,7 +43,7 @@ public static class ShellWords
         word = null;
     }
 
-    private static int TakePlain(string text, int i, StringBuilder word)
+    private static int TakeLiteral(string text, int i, StringBuilder word)
     {
         word.Append(text[i]);
         return i;

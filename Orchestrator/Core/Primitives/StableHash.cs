@@ -8,7 +8,7 @@ public static class StableHash
     private const ulong Offset = 14695981039346656037;
     private const ulong Prime = 1099511628211;
 
-    /// <summary>FNV-1a with a final mix, so that the high bits are good too.</summary>
+    /// <summary>FNV-1a with a final mix, so that the high bits are well distributed too.</summary>
     public static ulong Of(string text, ulong seed = 0)
     {
         var hash = Offset ^ seed;

@@ -6,6 +6,6 @@ public sealed class SteadyClock(TimeProvider time)
     private readonly DateTimeOffset _startedAt = time.GetUtcNow();
     private readonly long _start = time.GetTimestamp();
 
-    /// <summary>Only the differences between two readings of one clock mean anything.</summary>
+    /// <summary>Only the difference between two readings of the same clock is meaningful.</summary>
     public DateTimeOffset Now => _startedAt + time.GetElapsedTime(_start);
 }

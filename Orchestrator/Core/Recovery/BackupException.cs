@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Recovery;
 
-/// <summary>A backup cannot be used. The message is for the user: what, why and what to do.</summary>
+/// <summary>A backup cannot be used. The message gives the user the problem, its cause and the remedy.</summary>
 public sealed class BackupException(BackupFault fault, string message) : Exception(message)
 {
     public BackupFault Fault { get; } = fault;

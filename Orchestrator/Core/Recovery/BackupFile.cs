@@ -26,36 +26,36 @@ internal static class BackupFile
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
         Stream source, string passphrase, int most, CancellationToken ct)
     {
-        var header = await TakeAsync(source, BackupKey.HeaderSize, ct);
+        var header = await ReadUpToAsync(source, BackupKey.HeaderSize, ct);
         using var key = BackupKey.Open(header, passphrase);
         using var content = new MemoryStream();
         var isLast = false;
         for (var number = 0UL; !isLast; number++)
         {
-            var prefix = await TakeWholeAsync(source, BackupFrame.PrefixSize, ct);
+            var prefix = await ReadExactlyAsync(source, BackupFrame.PrefixSize, ct);
             isLast = BackupFrame.IsLast(prefix);
             var length = BackupFrame.LengthOf(prefix) ?? throw BackupKey.Changed(BadChunk(number));
-            var sealedBytes = await TakeWholeAsync(source, length, ct);
+            var sealedBytes = await ReadExactlyAsync(source, length, ct);
             var plain = BackupFrame.Open(key, number, isLast, sealedBytes) ?? throw BackupKey.Changed(BadChunk(number));
             if (content.Length + plain.Length > most)
                 throw new BackupException(BackupFault.TooLarge, $"the backup contains more than {most >> 20} MiB");
             content.Write(plain);
         }
-        if ((await TakeAsync(source, 1, ct)).Length > 0)
+        if ((await ReadUpToAsync(source, 1, ct)).Length > 0)
             throw BackupKey.Changed("there is extra data after its end");
         return content.GetBuffer().AsMemory(0, (int)content.Length);
     }
 
     private static string BadChunk(ulong number) => $"chunk {number + 1} failed the integrity check";
 
-    private static async Task<byte[]> TakeWholeAsync(Stream source, int count, CancellationToken ct)
+    private static async Task<byte[]> ReadExactlyAsync(Stream source, int count, CancellationToken ct)
     {
-        var bytes = await TakeAsync(source, count, ct);
+        var bytes = await ReadUpToAsync(source, count, ct);
         return bytes.Length == count ? bytes : throw BackupKey.CutShort();
     }
 
     /// <summary>Returns fewer bytes at the end of the file.</summary>
-    private static async Task<byte[]> TakeAsync(Stream source, int count, CancellationToken ct)
+    private static async Task<byte[]> ReadUpToAsync(Stream source, int count, CancellationToken ct)
     {
         var bytes = new byte[count];
         var read = await source.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, ct);

@@ -17,14 +17,14 @@ internal static class BackupFrame
 
     public const int PrefixSize = sizeof(uint);
 
-    private const uint Last = 1u << 31;
+    private const uint LastChunkFlag = 1u << 31;
 
     /// <summary>Returns the encrypted chunk, including its length prefix.</summary>
     public static byte[] Seal(BackupKey key, ulong number, bool isLast, ReadOnlySpan<byte> plain)
     {
         var frame = new byte[PrefixSize + plain.Length + AtRestCipher.TagSize];
         var length = (uint)(frame.Length - PrefixSize);
-        BinaryPrimitives.WriteUInt32LittleEndian(frame, isLast ? length | Last : length);
+        BinaryPrimitives.WriteUInt32LittleEndian(frame, isLast ? length | LastChunkFlag : length);
         key.Cipher.Seal(Nonce(number), plain, frame.AsSpan(PrefixSize), Associated(key, number, isLast));
         return frame;
     }
@@ -32,12 +32,12 @@ internal static class BackupFrame
     /// <summary>The ciphertext length; null if the prefix is invalid.</summary>
     public static int? LengthOf(ReadOnlySpan<byte> prefix)
     {
-        var length = BinaryPrimitives.ReadUInt32LittleEndian(prefix) & ~Last;
+        var length = BinaryPrimitives.ReadUInt32LittleEndian(prefix) & ~LastChunkFlag;
         return length is >= AtRestCipher.TagSize and <= Size + AtRestCipher.TagSize ? (int)length : null;
     }
 
     public static bool IsLast(ReadOnlySpan<byte> prefix) =>
-        (BinaryPrimitives.ReadUInt32LittleEndian(prefix) & Last) != 0;
+        (BinaryPrimitives.ReadUInt32LittleEndian(prefix) & LastChunkFlag) != 0;
 
     /// <summary>Decrypts a chunk; null if authentication fails.</summary>
     public static byte[]? Open(BackupKey key, ulong number, bool isLast, ReadOnlySpan<byte> sealedBytes)

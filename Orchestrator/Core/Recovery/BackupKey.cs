@@ -19,9 +19,9 @@ internal sealed class BackupKey : IDisposable
     public const int Rounds = 600_000;
 
     /// <summary>In characters. Shorter passphrases are easy to brute-force offline.</summary>
-    public const int ShortestPassphrase = 8;
+    public const int MinPassphraseLength = 8;
 
-    public const int LongestPassphrase = 1024;
+    public const int MaxPassphraseLength = 1024;
 
     private const uint Version = 1;
     private const uint MaxRounds = 10_000_000;
@@ -56,7 +56,7 @@ internal sealed class BackupKey : IDisposable
         var key = Derive(passphrase, header);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(FingerprintOffset), AtRestCipher.Fingerprint(key));
         Checksum(header).CopyTo(header.AsSpan(ChecksumOffset));
-        return Make(header, key);
+        return FromDerivedKey(header, key);
     }
 
     /// <param name="header">the first <see cref="HeaderSize"/> bytes of the file, or fewer if it is shorter</param>
@@ -78,22 +78,22 @@ internal sealed class BackupKey : IDisposable
         if (BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(FingerprintOffset)) != AtRestCipher.Fingerprint(key))
             throw new BackupException(BackupFault.WrongPassphrase,
                 "wrong passphrase: the backup can only be read with the passphrase that it was created with");
-        return Make(header, key);
+        return FromDerivedKey(header, key);
     }
 
     public static BackupException CutShort() => new(BackupFault.CutShort,
         "the backup is truncated: its end is missing. Copy it again from its source");
 
-    public static BackupException Changed(string why) => new(BackupFault.Changed,
-        $"the backup was modified or damaged after it was created: {why}. Copy it again, or use another backup");
+    public static BackupException Changed(string reason) => new(BackupFault.Changed,
+        $"the backup was modified or damaged after it was created: {reason}. Copy it again, or use another backup");
 
     public void Dispose() => Cipher.Dispose();
 
-    private static BackupKey Make(byte[] header, byte[] key)
+    private static BackupKey FromDerivedKey(byte[] header, byte[] key)
     {
-        var made = new BackupKey(header, key);
+        var backupKey = new BackupKey(header, key);
         CryptographicOperations.ZeroMemory(key);
-        return made;
+        return backupKey;
     }
 
     private static ReadOnlySpan<byte> Salt(byte[] header) => header.AsSpan(SaltOffset, AtRestCipher.SaltSize);

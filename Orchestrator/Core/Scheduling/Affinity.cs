@@ -51,11 +51,11 @@ public sealed class Affinity
                 $"'{expression.Key}' is a node attribute: use it in a constraint or after @");
         Label = Key == AffinityKey.Stack ? StackLabels.Namespace : expression.Key;
         IsNegative = expression.Operator is ExpressionOperator.NoneOf or ExpressionOperator.Absent;
-        NamesSelf = Key is AffinityKey.Service or AffinityKey.Stack
+        IncludesSelf = Key is AffinityKey.Service or AffinityKey.Stack
             && expression.Values.Any(value => value.Text == Self);
         var positive = WithoutNegation(expression);
         if (positive is { Operator: ExpressionOperator.AnyOf, Values: [var only] } && ValuePattern.IsPlain(only.Text))
-            PlainValue = only.Text;
+            LiteralValue = only.Text;
         _condition = new Condition(positive, value => ValuePattern.Parse(
             expression, Key == AffinityKey.Image ? value with { Text = ImageName.Listed(value.Text) } : value,
             ignoresCase: false));
@@ -76,10 +76,10 @@ public sealed class Affinity
     internal string Label { get; }
 
     /// <summary>The values include <c>self</c>: the service or stack of the task being placed.</summary>
-    internal bool NamesSelf { get; }
+    internal bool IncludesSelf { get; }
 
     /// <summary>The value, if the expression has exactly one literal value; otherwise null.</summary>
-    internal string? PlainValue { get; }
+    internal string? LiteralValue { get; }
 
     /// <summary>The topology key: nodes with the same value form one domain. Null: each node is a domain.</summary>
     internal NodeAttribute? Topology { get; }

@@ -16,10 +16,10 @@ public sealed class Constraint
         _attribute = NodeAttribute.Find(expression.Key) ?? throw new ExpressionException(
             expression.Text, expression.KeyPosition, $"unknown key '{expression.Key}'; valid keys are "
                 + $"{NodeAttribute.Known} (the prefix of an engine label is optional)");
-        _condition = new Condition(expression, MakePattern);
+        _condition = new Condition(expression, CreatePattern);
     }
 
-    /// <summary>As the user wrote it.</summary>
+    /// <summary>The expression as the user wrote it.</summary>
     public string Text => _expression.Text;
 
     /// <summary>A soft constraint is ignored when no node satisfies it.</summary>
@@ -60,10 +60,10 @@ public sealed class Constraint
     /// <summary>The canonical form, for comparison. Invalid text is only trimmed.</summary>
     public static string MeaningOf(string text) => TryParse(text, out var constraint, out _)
         ? constraint._expression.Meaning(
-            NodeAttribute.MeaningOf(constraint._expression.Key), constraint._attribute.MeaningOfValue)
+            NodeAttribute.MeaningOf(constraint._expression.Key), constraint._attribute.CanonicalValue)
         : text.Trim();
 
-    private ValuePattern MakePattern(ExpressionValue value)
+    private ValuePattern CreatePattern(ExpressionValue value)
     {
         if (!ValuePattern.IsPlain(value.Text))
             return ValuePattern.Parse(_expression, value, _attribute.IgnoresCase);

@@ -30,7 +30,7 @@ public enum ExpressionOperator
 /// <summary>A parsed condition, <c>key OP value</c>.</summary>
 /// <param name="Values">one or more; none for <see cref="ExpressionOperator.Exists"/> and its opposite</param>
 /// <param name="IsSoft">ignored when nothing satisfies it</param>
-/// <param name="KeyPosition">in the text, from 1</param>
+/// <param name="KeyPosition">the key's one-based index in the text</param>
 public sealed record Expression(
     string Text, string Key, int KeyPosition, ExpressionOperator Operator, ImmutableArray<ExpressionValue> Values,
     bool IsSoft)
@@ -42,5 +42,5 @@ public sealed record Expression(
         [$"{key} {Operator} {IsSoft}", .. Values.Select(value => meaningOf(value.Text)).Order(StringComparer.Ordinal)]);
 }
 
-/// <param name="Position">in the text of the expression, from 1</param>
+/// <param name="Position">the value's one-based index in the expression</param>
 public readonly record struct ExpressionValue(string Text, int Position);

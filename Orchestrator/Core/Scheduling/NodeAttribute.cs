@@ -15,7 +15,7 @@ internal sealed class NodeAttribute
 
     private NodeAttribute(Func<Node, string?> valueOf) => ValueOf = valueOf;
 
-    /// <summary>As it was written.</summary>
+    /// <summary>The key as the user wrote it.</summary>
     public string Key { get; private init; } = "";
 
     public const string Known = "node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, "
@@ -26,7 +26,7 @@ internal sealed class NodeAttribute
     /// <summary>A value is an address or a network.</summary>
     public bool IsAddress { get; private init; }
 
-    /// <summary>Null when the node does not have it.</summary>
+    /// <summary>Returns null when the node does not have the attribute.</summary>
     public Func<Node, string?> ValueOf { get; }
 
     /// <summary>An alternative value that also matches, if any.</summary>
@@ -58,12 +58,12 @@ internal sealed class NodeAttribute
     }
 
     /// <summary>The canonical form of a value in an expression.</summary>
-    public string MeaningOfValue(string value)
+    public string CanonicalValue(string value)
     {
         if (IsAddress && ValuePattern.IsPlain(value))
             return IPAddress.TryParse(value, out var address) ? address.ToString() : value;
-        var plain = ValuePattern.IsPlain(value) ? Normalize(value) : value;
-        return IgnoresCase && !ValuePattern.IsRegex(value) ? plain.ToLowerInvariant() : plain;
+        var normalized = ValuePattern.IsPlain(value) ? Normalize(value) : value;
+        return IgnoresCase && !ValuePattern.IsRegex(value) ? normalized.ToLowerInvariant() : normalized;
     }
 
     private static NodeAttribute? FindUnnamed(string key) => key.ToLowerInvariant() switch

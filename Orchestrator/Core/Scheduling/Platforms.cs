@@ -16,8 +16,8 @@ internal static class Platforms
     /// <summary>A task without platforms runs on any.</summary>
     public static bool MatchAny(ImmutableArray<Platform> wanted, Platform actual)
     {
-        foreach (var one in wanted)
-            if (Match(one, actual))
+        foreach (var platform in wanted)
+            if (Match(platform, actual))
                 return true;
         return wanted.IsEmpty;
     }

@@ -12,7 +12,7 @@ internal abstract class ValuePattern
     /// The timeout per value; matching takes linear time. It is generous because a timeout on a busy host would
     /// change a placement decision.
     /// </summary>
-    private static readonly TimeSpan RegexLimit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RegexTimeout = TimeSpan.FromSeconds(1);
 
     public abstract bool Matches(string value);
 
@@ -35,13 +35,13 @@ internal abstract class ValuePattern
     public static ValuePattern? ParseNetwork(string text)
     {
         if (IPAddress.TryParse(text, out var address))
-            return new Address(Plain(address));
+            return new Address(Unmapped(address));
         return IPNetwork.TryParse(text, out var network) ? new Network(network) : null;
     }
 
     public static bool IsRegex(string text) => text is ['/', .., '/'];
 
-    private static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+    private static IPAddress Unmapped(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 
     private static Regex Compile(Expression expression, ExpressionValue value, bool ignoresCase)
     {
@@ -49,7 +49,7 @@ internal abstract class ValuePattern
             | (ignoresCase ? RegexOptions.IgnoreCase : RegexOptions.None);
         try
         {
-            return new Regex(value.Text[1..^1], options, RegexLimit);
+            return new Regex(value.Text[1..^1], options, RegexTimeout);
         }
         catch (RegexParseException e)
         {
@@ -78,13 +78,13 @@ internal abstract class ValuePattern
                 return false;
             if (!value.StartsWith(parts[0], comparison) || !value.EndsWith(parts[^1], comparison))
                 return false;
-            var at = parts[0].Length;
+            var offset = parts[0].Length;
             foreach (var part in parts.AsSpan(1..^1))
             {
-                var found = value.AsSpan(at..end).IndexOf(part, comparison);
+                var found = value.AsSpan(offset..end).IndexOf(part, comparison);
                 if (found < 0)
                     return false;
-                at += found + part.Length;
+                offset += found + part.Length;
             }
             return true;
         }
@@ -108,12 +108,12 @@ internal abstract class ValuePattern
     private sealed class Address(IPAddress wanted) : ValuePattern
     {
         public override bool Matches(string value) =>
-            IPAddress.TryParse(value, out var address) && Plain(address).Equals(wanted);
+            IPAddress.TryParse(value, out var address) && Unmapped(address).Equals(wanted);
     }
 
     private sealed class Network(IPNetwork network) : ValuePattern
     {
         public override bool Matches(string value) =>
-            IPAddress.TryParse(value, out var address) && network.Contains(Plain(address));
+            IPAddress.TryParse(value, out var address) && network.Contains(Unmapped(address));
     }
 }

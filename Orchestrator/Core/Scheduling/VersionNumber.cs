@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Core.Scheduling;
 
 /// <summary>
-/// A whole number or a version, <c>6.1.0-25-amd64</c>: numbers between dots, compared one by one, so 5.15 is above 5.4.
-/// What follows the last number is ignored, a <c>v</c> before the first too; missing numbers are 0.
+/// An integer or a version such as <c>6.1.0-25-amd64</c>. Dotted numbers are compared in order, so 5.15 is above 5.4.
+/// A leading <c>v</c> and any text after the last number are ignored. Missing numbers are 0.
 /// </summary>
 internal readonly struct VersionNumber : IComparable<VersionNumber>
 {

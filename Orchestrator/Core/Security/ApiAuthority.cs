@@ -5,8 +5,7 @@ using Orchestrator.Core.Model;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>The CA of the API's TLS listener. Nodes do not trust it, and it is rotated independently of theirs.
-/// </summary>
+/// <summary>The CA of the API's TLS listener. Nodes do not trust it, and it rotates independently of theirs.</summary>
 internal static class ApiAuthority
 {
     private const int LifetimeInYears = 20;
@@ -25,13 +24,13 @@ internal static class ApiAuthority
         };
     }
 
-    /// <returns>with its private key</returns>
+    /// <returns>the certificate with its private key</returns>
     public static X509Certificate2 IssueClient(
         AccessSettings settings, string user, DateTimeOffset now, DateTimeOffset expiresAt) =>
         Issue(settings, user, CertificateCheck.ClientAuthentication, names: null, now, expiresAt);
 
     /// <param name="hosts">DNS names and IP addresses</param>
-    /// <returns>with its private key</returns>
+    /// <returns>the certificate with its private key</returns>
     public static X509Certificate2 IssueServer(
         AccessSettings settings, IEnumerable<string> hosts, DateTimeOffset now, DateTimeOffset expiresAt)
     {

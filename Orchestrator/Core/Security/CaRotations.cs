@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Security;
 
 /// <summary>
 /// The phases of a CA rotation: all nodes trust the new CA, then all get its certificates, then the old CA is dropped.
-/// Nodes that are down are not waited for: see <see cref="CaCatchUp"/>.
+/// Down nodes are skipped, and recover with <see cref="CaCatchUp"/>. A succession is a new CA, signed by the old one.
 /// </summary>
 internal static class CaRotations
 {
@@ -22,7 +22,7 @@ internal static class CaRotations
     public static readonly TimeSpan RenewalPeriod = TimeSpan.FromDays(30);
 
     private static readonly TimeSpan SpreadPerNode = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan ShortestCaLife = TimeSpan.FromDays(365);
+    private static readonly TimeSpan MinCaLifetime = TimeSpan.FromDays(365);
 
     public static Cluster Begin(Cluster cluster, CertificateAuthority next, IdSource ids)
     {
@@ -50,7 +50,7 @@ internal static class CaRotations
         return Validity.Of(certificate).NotAfter;
     }
 
-    /// <summary>Begins a rotation to a generated CA; null unless the present one is about to expire.</summary>
+    /// <summary>Begins a rotation to a generated CA; null unless the current one is about to expire.</summary>
     public static Cluster? BeginIfExpiring(Cluster cluster, DateTimeOffset now, IdSource ids)
     {
         // A time after the expiry is more likely a wrong clock, which would create a CA that is not valid yet.
@@ -77,7 +77,7 @@ internal static class CaRotations
             : cluster with { Rotation = rotation with { IsIssuing = true } };
     }
 
-    /// <summary>The nodes that have not completed the present phase, or that still trust a replaced CA. Pure.</summary>
+    /// <summary>The nodes that have not completed the current phase, or that still trust a replaced CA. Pure.</summary>
     public static IEnumerable<Node> Pending(Cluster cluster, IEnumerable<Node> nodes)
     {
         if (cluster.Successions.IsEmpty)
@@ -95,7 +95,7 @@ internal static class CaRotations
     public static ImmutableArray<string> RootsOf(Cluster cluster) =>
         cluster.Rotation is { } next ? [cluster.CaCertificate, next.CaCertificate] : [cluster.CaCertificate];
 
-    /// <summary>Null if there is nothing to instruct the node about. Pure.</summary>
+    /// <summary>The trust settings to send to a node; null if it needs none. Pure.</summary>
     public static TrustSettings? SettingsOf(Cluster? cluster, Node? node, int nodeCount)
     {
         // Without a succession, a node trusts a second CA only after the restore of an earlier backup.
@@ -146,7 +146,7 @@ internal static class CaRotations
     private static void Check(CertificateAuthority ca, Cluster cluster, DateTimeOffset now)
     {
         var validity = Validity.Of(ca.Certificate);
-        if (!validity.Contains(now) || !validity.Contains(now + ShortestCaLife))
+        if (!validity.Contains(now) || !validity.Contains(now + MinCaLifetime))
             throw new InvalidDataException($"the CA certificate is valid from {validity}, not for the next year");
         using var current = CertificateAuthority.ReadCertificate(cluster.CaCertificate);
         if (current.GetPublicKey().AsSpan().SequenceEqual(ca.Certificate.GetPublicKey()))

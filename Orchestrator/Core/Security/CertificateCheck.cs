@@ -15,43 +15,43 @@ internal static class CertificateCheck
     /// <summary>Validates a manager's certificate; null if valid.</summary>
     /// <param name="cluster">null when the caller does not know its cluster's id yet</param>
     public static PeerException? OfManager(
-        X509Certificate2 shown, X509Certificate2 ca, ClusterId? cluster, DateTimeOffset now)
+        X509Certificate2 leaf, X509Certificate2 ca, ClusterId? cluster, DateTimeOffset now)
     {
-        var problem = OfNode(shown, ca, cluster, ServerAuthentication) ?? Clock(shown, ca, now, "the manager");
+        var problem = OfNode(leaf, ca, cluster, ServerAuthentication) ?? Clock(leaf, ca, now, "the manager");
         if (problem is not null)
             return problem;
-        return PeerIdentity.Of(shown)!.Role == NodeRole.Manager
+        return PeerIdentity.Of(leaf)!.Role == NodeRole.Manager
             ? null
             : new PeerException(
-                PeerProblem.WrongRole, $"the host at this address is a worker ({shown.Subject}), not a manager");
+                PeerProblem.WrongRole, $"the host at this address is a worker ({leaf.Subject}), not a manager");
     }
 
     /// <summary>Validates a node's client certificate; null if valid.</summary>
     public static PeerException? OfClient(
-        X509Certificate2 shown, X509Certificate2 ca, ClusterId cluster, DateTimeOffset now) =>
-        OfNode(shown, ca, cluster, ClientAuthentication) ?? Clock(shown, ca, now, "the node");
+        X509Certificate2 leaf, X509Certificate2 ca, ClusterId cluster, DateTimeOffset now) =>
+        OfNode(leaf, ca, cluster, ClientAuthentication) ?? Clock(leaf, ca, now, "the node");
 
     /// <summary>Runs the checks that do not depend on the time.</summary>
     public static PeerException? OfNode(
-        X509Certificate2 shown, X509Certificate2 ca, ClusterId? cluster, string purpose)
+        X509Certificate2 leaf, X509Certificate2 ca, ClusterId? cluster, string purpose)
     {
-        if (!IsSignedBy(shown, ca, purpose))
+        if (!IsSignedBy(leaf, ca, purpose))
         {
             return new PeerException(
                 PeerProblem.WrongCluster, "the certificate is not from this cluster's certificate authority");
         }
-        if (PeerIdentity.Of(shown) is not { } peer)
+        if (PeerIdentity.Of(leaf) is not { } peer)
             return new PeerException(PeerProblem.WrongCluster,
-                $"the certificate does not identify a node: {shown.Subject}");
+                $"the certificate does not identify a node: {leaf.Subject}");
         return cluster is null || peer.ClusterId == cluster
             ? null
             : new PeerException(PeerProblem.WrongCluster,
                 $"the certificate belongs to another cluster, {peer.ClusterId}");
     }
 
-    /// <summary>The trusted CA to check a certificate against: its issuer, or else any, which rejects it.</summary>
-    public static X509Certificate2 IssuerAmong(X509Certificate2 shown, ImmutableArray<X509Certificate2> roots) =>
-        roots.Skip(1).FirstOrDefault(root => IsSignedBy(shown, root, ClientAuthentication)) ?? roots[0];
+    /// <summary>The trusted CA to check a certificate against: its issuer, or else the first, which fails.</summary>
+    public static X509Certificate2 IssuerAmong(X509Certificate2 leaf, ImmutableArray<X509Certificate2> roots) =>
+        roots.Skip(1).FirstOrDefault(caValidity => IsSignedBy(leaf, caValidity, ClientAuthentication)) ?? roots[0];
 
     /// <summary>Trusts the one given root only: no system roots, no downloads, no revocation lists.</summary>
     public static X509ChainPolicy PolicyFor(X509Certificate2 ca)
@@ -68,30 +68,30 @@ internal static class CertificateCheck
         return policy;
     }
 
-    private static bool IsSignedBy(X509Certificate2 shown, X509Certificate2 ca, string purpose)
+    private static bool IsSignedBy(X509Certificate2 leaf, X509Certificate2 ca, string purpose)
     {
         using var chain = new X509Chain();
         chain.ChainPolicy = PolicyFor(ca);
         chain.ChainPolicy.ApplicationPolicy.Add(new(purpose));
-        var good = chain.Build(shown)
+        var isValid = chain.Build(leaf)
             && chain.ChainElements.Count == 2
             && chain.ChainElements[1].Certificate.RawDataMemory.Span.SequenceEqual(ca.RawDataMemory.Span);
         foreach (var element in chain.ChainElements)
             element.Certificate.Dispose();
-        return good;
+        return isValid;
     }
 
-    private static PeerException? Clock(X509Certificate2 shown, X509Certificate2 ca, DateTimeOffset now, string whose)
+    private static PeerException? Clock(X509Certificate2 leaf, X509Certificate2 ca, DateTimeOffset now, string owner)
     {
-        var (mine, root) = (Validity.Of(shown), Validity.Of(ca));
-        var wrong = mine.Contains(now) ? root : mine;
-        if (wrong.Contains(now))
+        var (leafValidity, caValidity) = (Validity.Of(leaf), Validity.Of(ca));
+        var period = leafValidity.Contains(now) ? caValidity : leafValidity;
+        if (period.Contains(now))
             return null;
-        return new PeerException(PeerProblem.Clock, now < wrong.NotBefore
-            ? $"the clocks of this host and {whose} differ: the time on this host is {Validity.Text(now)}, but the "
-                + $"certificate of {whose} is not valid before {Validity.Text(wrong.NotBefore)}; {SetClocks}"
-            : $"the certificate of {whose} expired at {Validity.Text(wrong.NotAfter)}, and the time on this host is "
-                + $"{Validity.Text(now)}: the clocks of this host and {whose} differ, or the certificate was not "
+        return new PeerException(PeerProblem.Clock, now < period.NotBefore
+            ? $"the clocks of this host and {owner} differ: the time on this host is {Validity.Text(now)}, but the "
+                + $"certificate of {owner} is not valid before {Validity.Text(period.NotBefore)}; {SetClocks}"
+            : $"the certificate of {owner} expired at {Validity.Text(period.NotAfter)}, and the time on this host is "
+                + $"{Validity.Text(now)}: the clocks of this host and {owner} differ, or the certificate was not "
                 + "renewed in time; " + SetClocks);
     }
 }

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Orchestrator.Core.Security;
 
-/// <summary>What the cluster stores of a user's credential.</summary>
+/// <summary>The digest of a user's credential, which the cluster stores instead of the credential.</summary>
 internal static class CredentialDigest
 {
     /// <remarks>A certificate is public, so its bytes must never pass as a token: tokens have a text prefix.</remarks>

@@ -6,7 +6,7 @@ public sealed class LiveIdentity(NodeIdentity first)
     private NodeIdentity _current = first;
     private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes at the next replacement. Read it before <see cref="Current"/>, to miss none.</summary>
+    /// <summary>Completes at the next replacement. Read it before <see cref="Current"/>, so none is missed.</summary>
     public Task Replaced => Volatile.Read(ref _replaced).Task;
 
     public NodeIdentity Current => Volatile.Read(ref _current);

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Security;
 /// <summary>Parses untrusted PEM text from disk, a peer or the store.</summary>
 internal static class PemText
 {
-    /// <summary>Characters; a certificate or request of ours has less than 2,000.</summary>
+    /// <summary>In characters. The cluster's own certificates and requests have fewer than 2,000.</summary>
     public const int MaxLength = 16 * 1024;
 
     private const string P256 = "1.2.840.10045.3.1.7";

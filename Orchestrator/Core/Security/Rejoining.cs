@@ -6,8 +6,8 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Security;
 
 /// <summary>
-/// Lets a worker that cannot connect keep its node, and so its labels and volumes. It needs both the node's key and a
-/// current join token, so an expired certificate alone grants nothing.
+/// Lets a worker that cannot connect rejoin as the same node, with its labels and volumes. This requires both the
+/// node's key and a current join token, so an expired certificate alone grants nothing.
 /// </summary>
 internal static class Rejoining
 {
@@ -28,13 +28,13 @@ internal static class Rejoining
     {
         if (request.Former is not { } former)
             return null;
-        using var shown = PemText.ReadCertificate(former.Certificate, "the node's former certificate");
-        using var key = shown.GetECDsaPublicKey();
-        if (key is null || PeerIdentity.Of(shown) is not { } peer || find(peer.NodeId) is not { } node)
+        using var leaf = PemText.ReadCertificate(former.Certificate, "the node's former certificate");
+        using var key = leaf.GetECDsaPublicKey();
+        if (key is null || PeerIdentity.Of(leaf) is not { } peer || find(peer.NodeId) is not { } node)
             return null;
         // After a CA rotation, only the record of the node's last session vouches for the certificate.
         var isGenuine = node.Tls?.Certificate == PemText.Fingerprint(former.Certificate)
-            || CertificateCheck.OfNode(shown, ca, cluster.Id, CertificateCheck.ClientAuthentication) is null;
+            || CertificateCheck.OfNode(leaf, ca, cluster.Id, CertificateCheck.ClientAuthentication) is null;
         var signed = Encoding.UTF8.GetBytes(request.CertificateRequest);
         return isGenuine && key.VerifyData(signed, former.Signature.Span, HashAlgorithmName.SHA256) ? node : null;
     }

@@ -14,24 +14,24 @@ internal static class SealedBytes
 
     public static bool IsSealed(ReadOnlySpan<byte> stored) => stored.StartsWith(Marker);
 
-    public static byte[] Seal(ReadOnlySpan<byte> key, ReadOnlySpan<byte> plain)
+    public static byte[] Seal(ReadOnlySpan<byte> key, ReadOnlySpan<byte> plaintext)
     {
-        var stored = new byte[HeaderSize + plain.Length + AtRestCipher.TagSize];
+        var stored = new byte[HeaderSize + plaintext.Length + AtRestCipher.TagSize];
         Marker.CopyTo(stored);
         var salt = stored.AsSpan(Marker.Length, AtRestCipher.SaltSize);
         RandomNumberGenerator.Fill(salt);
         using var cipher = new AtRestCipher(key, salt, Marker);
-        cipher.Seal(Nonce, plain, stored.AsSpan(HeaderSize), default);
+        cipher.Seal(Nonce, plaintext, stored.AsSpan(HeaderSize), default);
         return stored;
     }
 
-    /// <summary>Null if the key is another one, or the bytes are damaged.</summary>
+    /// <summary>Null if the key is wrong or the bytes are damaged.</summary>
     public static byte[]? Open(ReadOnlySpan<byte> key, ReadOnlySpan<byte> stored)
     {
         if (!IsSealed(stored) || stored.Length < HeaderSize + AtRestCipher.TagSize)
             return null;
-        var plain = new byte[stored.Length - HeaderSize - AtRestCipher.TagSize];
+        var plaintext = new byte[stored.Length - HeaderSize - AtRestCipher.TagSize];
         using var cipher = new AtRestCipher(key, stored[Marker.Length..HeaderSize], Marker);
-        return cipher.TryOpen(Nonce, stored[HeaderSize..], plain, default) ? plain : null;
+        return cipher.TryOpen(Nonce, stored[HeaderSize..], plaintext, default) ? plaintext : null;
     }
 }

@@ -6,7 +6,7 @@ using Orchestrator.Core.Model;
 namespace Orchestrator.Core.Security;
 
 /// <summary>
-/// Proves that a manager gave a pushed image its tag. Nodes store and report the tags, so without this proof a
+/// Proves that a manager assigned a pushed image's tag. Nodes store and report the tags, so without this proof a
 /// compromised worker could claim any tag and have its own image deployed on every node.
 /// </summary>
 internal static class TagSignature

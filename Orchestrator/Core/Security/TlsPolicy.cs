@@ -64,7 +64,7 @@ public static class TlsPolicy
         return options;
     }
 
-    /// <summary>Trusts anyone: only for public data that the caller verifies itself.</summary>
+    /// <summary>Accepts any certificate: only for public data that the caller verifies itself.</summary>
     internal static SslClientAuthenticationOptions Unverified()
     {
         var options = ForClient((_, presented, _, _) => presented is not null);

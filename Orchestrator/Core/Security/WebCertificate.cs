@@ -21,7 +21,7 @@ public sealed partial class WebCertificate : IDisposable
     private readonly string? _ownName;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private DiskSeal _seal = DiskSeal.None;
     private bool _isTemporary;
     private X509Certificate2? _leaf;
@@ -58,10 +58,10 @@ public sealed partial class WebCertificate : IDisposable
         }
     }
 
-    /// <summary>For one handshake.</summary>
+    /// <summary>The TLS options for one handshake.</summary>
     public SslServerAuthenticationOptions Current()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isTemporary && !_seal.IsLocked)
                 (_leaf, _isTemporary) = (null, false);

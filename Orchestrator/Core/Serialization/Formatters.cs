@@ -11,13 +11,13 @@ namespace Orchestrator.Core.Serialization;
 /// <summary>Wraps MessagePack's built-in formatter for a number, bool or duration, for use in other ones.</summary>
 internal readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : struct
 {
-    private static readonly IMessagePackFormatter<T> Package = (IMessagePackFormatter<T>)Find();
+    private static readonly IMessagePackFormatter<T> BuiltIn = (IMessagePackFormatter<T>)Find();
 
     public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
-        Package.Serialize(ref writer, value, options);
+        BuiltIn.Serialize(ref writer, value, options);
 
     public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) =>
-        Package.Deserialize(ref reader, options);
+        BuiltIn.Deserialize(ref reader, options);
 
     private static object Find() => default(T) switch
     {
@@ -40,11 +40,11 @@ internal readonly struct BasicFormatter<T> : IMessagePackFormatter<T> where T : 
 internal sealed class MissingFormatter<T> : IMessagePackFormatter<T>
 {
     public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
-        throw Refusal();
+        throw Unsupported();
 
-    public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) => throw Refusal();
+    public T Deserialize(ref MessagePackReader reader, MessagePackSerializerOptions options) => throw Unsupported();
 
-    private static NotSupportedException Refusal() => new(
+    private static NotSupportedException Unsupported() => new(
         $"{typeof(T)} cannot be written as MessagePack by itself: mark a record with [MessagePackObject], "
         + "an abstract one with [Union]");
 }
@@ -95,7 +95,7 @@ internal readonly struct BytesFormatter : IMessagePackFormatter<ReadOnlyMemory<b
             : throw new InvalidDataException($"{reader.NextMessagePackType} where binary data is needed");
 }
 
-/// <summary>An id is its string; the default value of the struct counts as the empty one.</summary>
+/// <summary>Writes an ID as its string. The struct's default value is written as the empty string.</summary>
 internal readonly struct StringIdFormatter<T> : IMessagePackFormatter<T> where T : struct, IStringId<T>
 {
     public void Serialize(ref MessagePackWriter writer, T value, MessagePackSerializerOptions options) =>
@@ -129,8 +129,8 @@ internal readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
         var (seconds, nanoseconds) = content.Length switch
         {
             4 => (BinaryPrimitives.ReadUInt32BigEndian(content), 0u),
-            8 when BinaryPrimitives.ReadUInt64BigEndian(content) is var both =>
-                ((long)(both & ((1UL << SecondBits) - 1)), (uint)(both >> SecondBits)),
+            8 when BinaryPrimitives.ReadUInt64BigEndian(content) is var packed =>
+                ((long)(packed & ((1UL << SecondBits) - 1)), (uint)(packed >> SecondBits)),
             12 => (BinaryPrimitives.ReadInt64BigEndian(content[4..]), BinaryPrimitives.ReadUInt32BigEndian(content)),
             var length => throw new InvalidDataException($"{length} bytes are not a valid timestamp"),
         };
@@ -141,7 +141,7 @@ internal readonly struct MomentFormatter : IMessagePackFormatter<DateTimeOffset>
     }
 }
 
-/// <summary>An enum is its number. A number without a name is kept: a newer version may have one for it.</summary>
+/// <summary>Writes an enum as its number. An unknown number is kept, because a newer version may define it.</summary>
 internal readonly struct EnumFormatter<T, TNumber> : IMessagePackFormatter<T>
     where T : struct, Enum
     where TNumber : struct
@@ -169,12 +169,12 @@ internal readonly struct NullableFormatter<T, TFormatter> : IMessagePackFormatte
         reader.TryReadNil() ? null : default(TFormatter).Deserialize(ref reader, options);
 }
 
-/// <summary>The default array is written as nil and comes back empty.</summary>
+/// <summary>A default array is written as nil and read back as empty.</summary>
 internal readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFormatter<ImmutableArray<T>>
     where TFormatter : struct, IMessagePackFormatter<T>
 {
     /// <summary>The maximum preallocation. Beyond it, the array grows only as items are read.</summary>
-    private const int TrustedCount = 1024;
+    private const int MaxPreallocation = 1024;
 
     public void Serialize(ref MessagePackWriter writer, ImmutableArray<T> value, MessagePackSerializerOptions options)
     {
@@ -198,7 +198,7 @@ internal readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFo
             reader.Depth--;
             return [];
         }
-        var items = new T[Math.Min(count, TrustedCount)];
+        var items = new T[Math.Min(count, MaxPreallocation)];
         for (var i = 0; i < count; i++)
         {
             if (i == items.Length)
@@ -210,7 +210,7 @@ internal readonly struct ImmutableArrayFormatter<T, TFormatter> : IMessagePackFo
     }
 }
 
-/// <summary>Maps from strings, in ordinal order whatever the order of the value or the input is.</summary>
+/// <summary>Maps with string keys. They are always written and read in ordinal key order.</summary>
 internal readonly struct StringMapFormatter<T, TFormatter> : IMessagePackFormatter<ImmutableSortedDictionary<string, T>>
     where TFormatter : struct, IMessagePackFormatter<T>
 {

@@ -10,7 +10,7 @@ public static class FrameStream
     private const int HeaderBytes = 4;
 
     /// <summary>The maximum preallocation. Beyond it, the buffer grows only as bytes arrive.</summary>
-    private const int TrustedBytes = 64 * 1024;
+    private const int MaxPreallocation = 64 * 1024;
 
     /// <summary>Writes one frame in a single write and flushes. Only one writer per stream at a time.</summary>
     public static async ValueTask WriteFrameAsync<T>(Stream stream, T message, CancellationToken ct) where T : class
@@ -32,18 +32,18 @@ public static class FrameStream
         where T : class
     {
         var header = new byte[HeaderBytes];
-        var got = await stream.ReadAtLeastAsync(header, HeaderBytes, throwOnEndOfStream: false, ct);
-        if (got == 0)
+        var read = await stream.ReadAtLeastAsync(header, HeaderBytes, throwOnEndOfStream: false, ct);
+        if (read == 0)
             return null;
-        if (got < HeaderBytes)
+        if (read < HeaderBytes)
             throw new EndOfStreamException(
-                $"the stream ended after {got} of the {HeaderBytes} bytes of a frame's length");
+                $"the stream ended after {read} of the {HeaderBytes} bytes of a frame's length");
         var length = BinaryPrimitives.ReadUInt32BigEndian(header);
         if (length > maxBytes)
             throw new InvalidDataException(
                 $"a frame of {length} bytes is announced for {typeof(T).Name}: the limit is {maxBytes} bytes");
         // A deserialized message has copies of its bytes, so the buffer can be reused.
-        var buffer = ArrayPool<byte>.Shared.Rent(Math.Min((int)length, TrustedBytes));
+        var buffer = ArrayPool<byte>.Shared.Rent(Math.Min((int)length, MaxPreallocation));
         var message = RecordSerializer.Deserialize<T>(await ReadBodyAsync(stream, buffer, (int)length, ct));
         ArrayPool<byte>.Shared.Return(buffer);
         return message;
@@ -74,14 +74,14 @@ public static class FrameStream
     private static async ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync(
         Stream stream, byte[] body, int length, CancellationToken ct)
     {
-        var got = 0;
+        var read = 0;
         while (true)
         {
             var end = Math.Min(length, body.Length);
-            got += await stream.ReadAtLeastAsync(body.AsMemory(got..end), end - got, throwOnEndOfStream: false, ct);
-            if (got < end)
-                throw new EndOfStreamException($"the stream ended after {got} of the {length} bytes of a frame");
-            if (got == length)
+            read += await stream.ReadAtLeastAsync(body.AsMemory(read..end), end - read, throwOnEndOfStream: false, ct);
+            if (read < end)
+                throw new EndOfStreamException($"the stream ended after {read} of the {length} bytes of a frame");
+            if (read == length)
                 return body.AsMemory(0, length);
             Array.Resize(ref body, (int)Math.Min(length, body.Length * 2L));
         }

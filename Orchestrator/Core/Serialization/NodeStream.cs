@@ -158,7 +158,7 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
         {
             throw new IOException(Reset, e);
         }
-        // Not after a failure, when the transport may still refer to it.
+        // The buffer is not returned after a failure, when the transport may still refer to it.
         ArrayPool<byte>.Shared.Return(chunk);
         if (aborted.IsCancellationRequested)
             throw new IOException(Reset);

@@ -23,7 +23,7 @@ public static class RecordSerializer
         .WithSecurity(MessagePackSecurity.UntrustedData.WithMaximumObjectGraphDepth(MaxDepth));
 
     public static void Serialize<T>(IBufferWriter<byte> output, T value) =>
-        Serialize(output, value, Known<T>.Formatter);
+        Serialize(output, value, Cache<T>.Formatter);
 
     public static byte[] Serialize<T>(T value)
     {
@@ -33,7 +33,7 @@ public static class RecordSerializer
     }
 
     /// <exception cref="InvalidDataException">the bytes are not exactly one value of this type</exception>
-    public static T Deserialize<T>(ReadOnlyMemory<byte> bytes) => Deserialize(bytes, Known<T>.Formatter);
+    public static T Deserialize<T>(ReadOnlyMemory<byte> bytes) => Deserialize(bytes, Cache<T>.Formatter);
 
     internal static void Serialize<T>(IBufferWriter<byte> output, T value, IMessagePackFormatter<T> formatter)
     {
@@ -71,7 +71,7 @@ public static class RecordSerializer
         _ => null,
     };
 
-    private static class Known<T>
+    private static class Cache<T>
     {
         public static readonly IMessagePackFormatter<T> Formatter =
             RecordResolver.Instance.GetFormatter<T>() ?? new MissingFormatter<T>();

@@ -10,20 +10,20 @@ namespace Orchestrator.Core.Templating;
 /// <param name="IsSecret">false for a config without templates, which API users can read anyway</param>
 public sealed record VariableSource(string Name, string Source, ReadOnlyMemory<byte> Data, bool IsSecret);
 
-/// <summary>Its message never contains a value.</summary>
+/// <summary>An invalid variable or argument. The message never contains a value.</summary>
 public sealed class VariableException(string message) : Exception(message);
 
 /// <summary>
 /// The environment of one container: variables from configs and secrets, then <see cref="ContainerSpec.Env"/>. With
 /// <see cref="ContainerOptions.ExpandsVariables"/>, <c>$(NAME)</c> is expanded by Kubernetes' rules.
 /// </summary>
-/// <remarks>Every method throws <see cref="VariableException"/> for a value that no program can get.</remarks>
+/// <remarks>Every method throws <see cref="VariableException"/> for a value that a process cannot receive.</remarks>
 public sealed class ContainerVariables
 {
     /// <summary>Linux limits each variable and argument to 128 KiB, including the terminator.</summary>
     public const int MaxBytes = (128 * 1024) - 1;
 
-    /// <summary>Of all variables and arguments. Linux allows 2 MiB with the usual stack size.</summary>
+    /// <summary>The limit for all variables and arguments. Linux allows 2 MiB with the usual stack size.</summary>
     public const int MaxTotalBytes = 1024 * 1024;
 
     public const string SecretProgram = "the name of the program must not contain a secret, which errors would show";
@@ -33,23 +33,23 @@ public sealed class ContainerVariables
     private readonly bool _expands;
     private int _total;
 
-    /// <param name="env">with templates expanded</param>
+    /// <param name="env">the spec's variables, with templates expanded</param>
     public ContainerVariables(IEnumerable<VariableSource> sources, ImmutableArray<string> env, bool expands)
     {
         _expands = expands;
         foreach (var source in sources)
         {
-            var what = $"{source.Source} as variable {source.Name}";
+            var subject = $"{source.Source} as variable {source.Name}";
             if (source.Data.Span.Contains((byte)0) || !Utf8.IsValid(source.Data.Span))
                 throw new VariableException(
-                    $"{what}: it contains a NUL byte or is not UTF-8: convert it to UTF-8, or mount it as a file");
-            Set(source.Name, new Value(Encoding.UTF8.GetString(source.Data.Span), source.IsSecret), what);
+                    $"{subject}: it contains a NUL byte or is not UTF-8: convert it to UTF-8, or mount it as a file");
+            Set(source.Name, new Value(Encoding.UTF8.GetString(source.Data.Span), source.IsSecret), subject);
             _stored.Add(source.Name);
         }
         foreach (var parts in env.Select(entry => entry.Split('=', 2)))
         {
-            var what = $"variable {parts[0]}";
-            Set(parts[0], parts is [_, var text] ? Expand(text, what) : default, what);
+            var subject = $"variable {parts[0]}";
+            Set(parts[0], parts is [_, var text] ? Expand(text, subject) : default, subject);
             _stored.Remove(parts[0]);
         }
     }
@@ -66,7 +66,7 @@ public sealed class ContainerVariables
                 [.. _values.Where(pair => pair.Value.IsSecret || _stored.Contains(pair.Key)).Select(pair => pair.Key)],
             Command = SecretsIn(command),
             Args = SecretsIn(args),
-            InProbes = probes.Select(ExpandProbe).ToList().Exists(probe => probe.Any(word => word.IsSecret)),
+            InProbes = probes.Select(ExpandProbe).ToList().Exists(probe => probe.Any(arg => arg.IsSecret)),
         }.ToLabel();
         return container with
         {
@@ -77,43 +77,43 @@ public sealed class ContainerVariables
         };
     }
 
-    public ImmutableArray<string> CommandOfProbe(ImmutableArray<string> words) => TextsOf(ExpandProbe(words));
+    public ImmutableArray<string> CommandOfProbe(ImmutableArray<string> argv) => TextsOf(ExpandProbe(argv));
 
-    private ImmutableArray<Value> ExpandProbe(ImmutableArray<string> words)
+    private ImmutableArray<Value> ExpandProbe(ImmutableArray<string> argv)
     {
-        var expanded = Expand(words, "a probe");
+        var expanded = Expand(argv, "a probe");
         RequirePublicProgram(expanded);
         return expanded;
     }
 
-    private static void RequirePublicProgram(ImmutableArray<Value> words)
+    private static void RequirePublicProgram(ImmutableArray<Value> argv)
     {
-        if (words is [{ IsSecret: true }, ..])
+        if (argv is [{ IsSecret: true }, ..])
             throw new VariableException(SecretProgram);
     }
 
-    private static ImmutableArray<string> TextsOf(ImmutableArray<Value> words) => [.. words.Select(word => word.Text!)];
+    private static ImmutableArray<string> TextsOf(ImmutableArray<Value> argv) => [.. argv.Select(arg => arg.Text!)];
 
-    private static ImmutableArray<int> SecretsIn(ImmutableArray<Value> words) =>
-        [.. Enumerable.Range(0, words.Length).Where(index => words[index].IsSecret)];
+    private static ImmutableArray<int> SecretsIn(ImmutableArray<Value> argv) =>
+        [.. Enumerable.Range(0, argv.Length).Where(index => argv[index].IsSecret)];
 
-    private void Set(string name, Value value, string what)
+    private void Set(string name, Value value, string subject)
     {
-        Count($"{name}={value.Text}", what);
+        Count($"{name}={value.Text}", subject);
         _values[name] = value;
     }
 
-    private ImmutableArray<Value> Expand(ImmutableArray<string> words, string what) =>
+    private ImmutableArray<Value> Expand(ImmutableArray<string> argv, string subject) =>
     [
-        .. words.Select(word =>
+        .. argv.Select(arg =>
         {
-            var value = Expand(word, what);
-            Count(value.Text!, what);
+            var value = Expand(arg, subject);
+            Count(value.Text!, subject);
             return value;
         }),
     ];
 
-    private Value Expand(string text, string what)
+    private Value Expand(string text, string subject)
     {
         if (!_expands || !text.Contains('$', StringComparison.Ordinal))
             return new Value(text, IsSecret: false);
@@ -133,23 +133,23 @@ public sealed class ContainerVariables
                 i += text.AsSpan(i).StartsWith("$$") ? 1 : 0;
             }
             if (result.Length > MaxBytes)
-                throw TooLarge(what);
+                throw TooLarge(subject);
         }
         return new Value(result.ToString(), isSecret);
     }
 
-    private void Count(string text, string what)
+    private void Count(string text, string subject)
     {
         var bytes = Encoding.UTF8.GetByteCount(text);
         if (bytes > MaxBytes)
-            throw TooLarge(what);
+            throw TooLarge(subject);
         if ((_total += bytes) > MaxTotalBytes)
             throw new VariableException(
-                $"{what}: the variables and arguments together exceed 1 MiB: pass large values as files");
+                $"{subject}: the variables and arguments together exceed 1 MiB: pass large values as files");
     }
 
-    private static VariableException TooLarge(string what) =>
-        new($"{what}: a variable or argument must be smaller than 128 KiB: pass the value as a file");
+    private static VariableException TooLarge(string subject) =>
+        new($"{subject}: a variable or argument must be smaller than 128 KiB: pass the value as a file");
 
     /// <param name="Text">null for a name without a value, which removes the image's variable</param>
     private readonly record struct Value(string? Text, bool IsSecret);

@@ -20,7 +20,7 @@ public sealed record TemplateContext
     /// <inheritdoc cref="NodeStatus.Address"/>
     public string NodeAddress { get; init; } = "";
 
-    /// <summary>On the first overlay network that the service names, or else on ingress. Empty without one.</summary>
+    /// <summary>The address on the service's first overlay network, or else on ingress. Empty without one.</summary>
     public string TaskAddress { get; init; } = "";
 
     public string Hostname { get; init; } = "";
@@ -65,7 +65,7 @@ public sealed record TemplateContext
         return Of(assignment, node.Description) with
         {
             NodeAddress = node.Status.Address,
-            TaskAddress = FirstAddress(spec.Template, task.Addresses.Select(one => (one.Network.Value, one.Address))),
+            TaskAddress = FirstAddress(spec.Template, task.Addresses.Select(nic => (nic.Network.Value, nic.Address))),
         };
     }
 
@@ -75,9 +75,9 @@ public sealed record TemplateContext
 
     private static string FirstAddress(TaskTemplate template, IEnumerable<(string Network, string Address)> joined)
     {
-        var known = joined.Where(one => one.Address.Length > 0).ToArray();
-        return template.Networks.SelectMany(named => known.Where(one => one.Network == named.Network)).Concat(known)
-            .Select(one => one.Address).FirstOrDefault("");
+        var known = joined.Where(nic => nic.Address.Length > 0).ToArray();
+        return template.Networks.SelectMany(named => known.Where(nic => nic.Network == named.Network)).Concat(known)
+            .Select(nic => nic.Address).FirstOrDefault("");
     }
 }
 

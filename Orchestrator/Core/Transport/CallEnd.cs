@@ -13,7 +13,7 @@ internal sealed class CallEnd(TimeProvider clock)
     /// <summary>Longer than any orderly shutdown: see <see cref="PushContent"/>.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(7);
 
-    private readonly TaskCompletionSource _over = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <param name="body">the call is over when it ends</param>
     public async Task AfterAsync(Task body)
@@ -24,7 +24,7 @@ internal sealed class CallEnd(TimeProvider clock)
         }
         finally
         {
-            _over.TrySetResult();
+            _finished.TrySetResult();
         }
     }
 
@@ -38,20 +38,20 @@ internal sealed class CallEnd(TimeProvider clock)
         await using var registration = ct.UnsafeRegister(_ =>
         {
             lifetime.CancelSoon();
-            _over.TrySetResult();
+            _finished.TrySetResult();
         }, null);
-        var calling = call(lifetime.Token);
+        var callTask = call(lifetime.Token);
         try
         {
-            await Task.WhenAny(calling, _over.Task);
-            await calling.WaitAsync(Limit, clock, CancellationToken.None);
+            await Task.WhenAny(callTask, _finished.Task);
+            await callTask.WaitAsync(Limit, clock, CancellationToken.None);
         }
         catch (TimeoutException)
         {
             lifetime.CancelSoon();
-            if (!calling.IsCompleted)
+            if (!callTask.IsCompleted)
                 throw new IOException("the connection was lost and did not close in time");
-            await calling;
+            await callTask;
         }
     }
 }

@@ -11,7 +11,7 @@ namespace Orchestrator.Core.Transport;
 /// <summary>Helpers for unary handlers on the cluster port: peer identity, bodies and error responses.</summary>
 internal static class ClusterCall
 {
-    private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(2);
 
     /// <exception cref="RefusedException">the caller presented no certificate of this cluster</exception>
     public static PeerIdentity PeerOf(HttpContext context) =>
@@ -94,7 +94,7 @@ internal static class ClusterCall
     {
         await context.Response.CompleteAsync();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        limit.CancelAfter(DrainLimit);
+        limit.CancelAfter(DrainTimeout);
         try
         {
             await context.Request.Body.CopyToAsync(Stream.Null, limit.Token);

@@ -15,14 +15,14 @@ public sealed class ClusterConnector
 
     private static readonly TimeSpan MinPing = TimeSpan.FromSeconds(1);
 
-    private readonly Func<Action<PeerException>, SslClientAuthenticationOptions> _makeOptions;
+    private readonly Func<Action<PeerException>, SslClientAuthenticationOptions> _createOptions;
 
-    private ClusterConnector(Func<Action<PeerException>, SslClientAuthenticationOptions> makeOptions) =>
-        _makeOptions = makeOptions;
+    private ClusterConnector(Func<Action<PeerException>, SslClientAuthenticationOptions> createOptions) =>
+        _createOptions = createOptions;
 
     private Action<Socket>? OnConnected { get; init; }
 
-    /// <summary>As a node of the cluster.</summary>
+    /// <summary>Connects as a node of the cluster.</summary>
     public static ClusterConnector ForNode(LiveIdentity identity, TimeProvider clock) => new(refused =>
     {
         var current = identity.Current;
@@ -37,7 +37,7 @@ public sealed class ClusterConnector
         return TlsPolicy.ForClient(current, clock, refused);
     });
 
-    /// <summary>As a host that joins and knows the CA.</summary>
+    /// <summary>Connects as a joining host, which knows the CA but has no certificate.</summary>
     public static ClusterConnector ForJoining(X509Certificate2 ca, TimeProvider clock) =>
         new(refused => TlsPolicy.ForJoining(ca, clock, refused));
 
@@ -45,7 +45,7 @@ public sealed class ClusterConnector
     internal static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
 
     /// <summary>A copy that reports the socket of each new connection. The connection keeps owning it.</summary>
-    internal ClusterConnector Observed(Action<Socket> onConnected) => new(_makeOptions) { OnConnected = onConnected };
+    internal ClusterConnector Observed(Action<Socket> onConnected) => new(_createOptions) { OnConnected = onConnected };
 
     /// <summary>
     /// A handler for HTTP/2 to <c>https://ip:port</c>; the caller disposes it. A failure is inside the
@@ -92,28 +92,28 @@ public sealed class ClusterConnector
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ct);
         timeout.CancelAfter(limit);
         PeerException? refusal = null;
-        var options = _makeOptions(problem => refusal = problem);
-        var at = $"{manager.Host}:{manager.Port}";
+        var options = _createOptions(problem => refusal = problem);
+        var peer = $"{manager.Host}:{manager.Port}";
         try
         {
             return await HandshakeAsync(manager, options, timeout.Token);
         }
         catch (SocketException e)
         {
-            throw new PeerException(PeerProblem.Unreachable, $"cannot reach the manager at {at}: {e.Message}", e);
+            throw new PeerException(PeerProblem.Unreachable, $"cannot reach the manager at {peer}: {e.Message}", e);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {
             throw new PeerException(
                 PeerProblem.Unreachable,
-                $"cannot reach the manager at {at}: no response within {limit.TotalSeconds:0.#} s", e);
+                $"cannot reach the manager at {peer}: no response within {limit.TotalSeconds:0.#} s", e);
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
             throw refusal is null
                 ? new PeerException(
-                    PeerProblem.NotAManager, $"the server at {at} did not respond as a manager: {e.Message}", e)
-                : new PeerException(refusal.Problem, $"cannot verify the manager at {at}: {refusal.Message}", e);
+                    PeerProblem.NotAManager, $"the server at {peer} did not respond as a manager: {e.Message}", e)
+                : new PeerException(refusal.Problem, $"cannot verify the manager at {peer}: {refusal.Message}", e);
         }
     }
 

@@ -9,7 +9,7 @@ internal sealed class ConnectionLimiter
     public const int PerAddress = 400;
 
     private readonly Dictionary<IPAddress, int> _open = [];
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     public ConnectionDelegate Wrap(ConnectionDelegate next) => async connection =>
     {
@@ -27,7 +27,7 @@ internal sealed class ConnectionLimiter
 
     private int Add(IPAddress client, int change)
     {
-        lock (_gate)
+        lock (_lock)
         {
             var count = _open[client] = _open.GetValueOrDefault(client) + change;
             if (count == 0)

@@ -37,7 +37,7 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);
         // Cancel on another thread: the signalling thread is the HTTP/2 client's reader.
-        await using var soon = unread.UnsafeRegister(
+        await using var registration = unread.UnsafeRegister(
             static source => ((CancellationTokenSource)source!).CancelSoon(), ended);
         try
         {

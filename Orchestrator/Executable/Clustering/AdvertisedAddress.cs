@@ -13,21 +13,20 @@ namespace Orchestrator.Executable.Clustering;
 /// </summary>
 internal static class AdvertisedAddress
 {
-    private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Call it before this host listens: NAT may lead back to it.</summary>
+    /// <summary>Whether another host serves this identity there. Call before listening: NAT may lead here.</summary>
     /// <param name="address"><c>ip:port</c></param>
     public static async Task<bool> IsServedElsewhereAsync(string address, LiveIdentity identity, TimeProvider time) =>
         Foreign(address) is { } foreign && await ReachesNodeAsync(foreign, identity, time, CancellationToken.None);
 
-    /// <summary>The host lacks the address, and does not reach itself there.</summary>
+    /// <summary>Whether the host neither has the address nor reaches itself through it.</summary>
     public static async Task<bool> IsLostAsync(
         string address, LiveIdentity identity, TimeProvider time, CancellationToken ct) =>
         Foreign(address) is { } foreign && !await ReachesNodeAsync(foreign, identity, time, ct);
 
-    /// <summary>For a manager that listens already.</summary>
-    /// <returns>whether another host has the address and this identity; null while this node is not reached there
-    /// </returns>
+    /// <summary>Whether this host is a clone: another has its address and identity. Call while listening.</summary>
+    /// <returns>null while no host with this node's identity responds at the address</returns>
     public static async Task<bool?> HasOriginalAsync(
         string address, LiveIdentity identity, TimeProvider time, CancellationToken ct)
     {
@@ -35,8 +34,8 @@ internal static class AdvertisedAddress
             return false;
         if (!await ReachesNodeAsync(foreign, identity, time, ct))
             return null;
-        using var client = ClusterConnector.ForNode(identity, time).CreateStreamingClient(address, ConnectLimit);
-        (client.Timeout, client.DefaultRequestVersion) = (ConnectLimit, HttpVersion.Version20);
+        using var client = ClusterConnector.ForNode(identity, time).CreateStreamingClient(address, ConnectTimeout);
+        (client.Timeout, client.DefaultRequestVersion) = (ConnectTimeout, HttpVersion.Version20);
         try
         {
             return await client.GetStringAsync(new Uri(GroupPaths.Process, UriKind.Relative), ct)
@@ -51,7 +50,7 @@ internal static class AdvertisedAddress
     /// <returns>null if the address is one of this host's</returns>
     private static IPEndPoint? Foreign(string address) =>
         IPEndPoint.TryParse(address, out var parsed) && !IPAddress.IsLoopback(parsed.Address)
-        && !NetworkInterface.GetAllNetworkInterfaces().SelectMany(card => card.GetIPProperties().UnicastAddresses)
+        && !NetworkInterface.GetAllNetworkInterfaces().SelectMany(nic => nic.GetIPProperties().UnicastAddresses)
             .Any(own => own.Address.Equals(parsed.Address))
             ? parsed
             : null;
@@ -59,12 +58,12 @@ internal static class AdvertisedAddress
     private static async Task<bool> ReachesNodeAsync(
         IPEndPoint address, LiveIdentity identity, TimeProvider time, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ConnectLimit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var limit = new CancellationTokenSource(ConnectTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
             await using var stream = await ClusterConnector.ForNode(identity, time)
-                .ConnectAsync(new DnsEndPoint(address.Address.ToString(), address.Port), either.Token);
+                .ConnectAsync(new DnsEndPoint(address.Address.ToString(), address.Port), linked.Token);
             return PeerIdentity.Of(stream.RemoteCertificate as X509Certificate2)?.NodeId == identity.Current.NodeId;
         }
         catch (Exception e) when (e is PeerException or OperationCanceledException && !ct.IsCancellationRequested)

@@ -16,24 +16,24 @@ namespace Orchestrator.Executable.Clustering;
 /// </summary>
 internal sealed partial class Departure(HostContext context, ILogger logger)
 {
-    private static readonly TimeSpan StopTasksLimit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StopTasksTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Shorter than the client's timeout, so that a forced leave still gets a response.</summary>
-    private static readonly TimeSpan ForcedStopLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ForcedStopTimeout = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan LeaveNetworksLimit = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan LeaveNetworksTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>The time for the other managers to commit the removal.</summary>
-    private static readonly TimeSpan StepDownLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StepDownTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The retry delay after an update conflict, or while there is no leader.</summary>
-    private static readonly TimeSpan StepDownPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StepDownRetryDelay = TimeSpan.FromMilliseconds(200);
 
     /// <param name="force">continue even if some tasks cannot be stopped</param>
     /// <exception cref="ApiException">the tasks could not be stopped; the node stays in the cluster</exception>
     public async Task StopTasksAsync(RunningNode current, bool force, CancellationToken ct)
     {
-        var timeout = force ? ForcedStopLimit : StopTasksLimit;
+        var timeout = force ? ForcedStopTimeout : StopTasksTimeout;
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
         limit.CancelAfter(timeout);
         try
@@ -67,12 +67,12 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
         await using var runtime = RuntimeFactory.Create(
             state.Runtime, new ClusterId(state.ClusterId), context, network);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        limit.CancelAfter(ForcedStopLimit);
+        limit.CancelAfter(ForcedStopTimeout);
         try
         {
             await Task.WhenAll((await runtime.ListAsync(limit.Token)).Select(async task =>
             {
-                await runtime.StopAsync(task.ContainerId, ForcedStopLimit / 2, limit.Token);
+                await runtime.StopAsync(task.ContainerId, ForcedStopTimeout / 2, limit.Token);
                 await runtime.RemoveAsync(task.ContainerId, limit.Token);
             }));
             await runtime.KeepNetworksAsync([], limit.Token);
@@ -93,7 +93,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
     /// <summary>Best effort: failures are logged and do not prevent the node from leaving.</summary>
     public async Task LeaveNetworksAsync(Func<CancellationToken, Task> leave)
     {
-        using var limit = new CancellationTokenSource(LeaveNetworksLimit, context.Time);
+        using var limit = new CancellationTokenSource(LeaveNetworksTimeout, context.Time);
         try
         {
             await leave(limit.Token);
@@ -111,7 +111,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
     /// </summary>
     public async Task StepDownAsync(ManagerContext manager, ManagerReplica role, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(StepDownLimit, context.Time);
+        using var limit = new CancellationTokenSource(StepDownTimeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         var why = "the other managers did not commit its removal in time";
         try
@@ -119,7 +119,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
             while (await TryDemoteAsync(manager, role, linked.Token) is { } problem)
             {
                 why = problem;
-                await Task.Delay(StepDownPause, context.Time, linked.Token);
+                await Task.Delay(StepDownRetryDelay, context.Time, linked.Token);
             }
             await foreach (var status in role.Node.WatchAsync(linked.Token))
                 if (status.IsRemoved || status.Membership.Find(status.Self) is null)
@@ -151,8 +151,8 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
         }
     }
 
-    /// <summary>For a node that was removed from the cluster. Never forces, since no user can allow that.</summary>
-    /// <returns>false when they could not be stopped now</returns>
+    /// <summary>For a node that was removed from the cluster. Never forces, because no user has requested it.</summary>
+    /// <returns>false if the tasks could not be stopped</returns>
     public async Task<bool> TryStopTasksAsync(RunningNode removed, CancellationToken ct)
     {
         try

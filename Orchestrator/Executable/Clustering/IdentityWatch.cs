@@ -4,8 +4,8 @@ using Orchestrator.Executable.Composition;
 namespace Orchestrator.Executable.Clustering;
 
 /// <summary>
-/// Repeats the checks of a manager's start whose result can change later, because a host's network and clock may be
-/// set up after its daemon has started. A restart of the node then deals with the result.
+/// Repeats a manager's startup checks for a clone and for an invalid certificate, because a host's network and clock
+/// may be set up after its daemon has started. The caller restarts the node if a check fails.
 /// </summary>
 internal sealed class IdentityWatch(TimeProvider time)
 {

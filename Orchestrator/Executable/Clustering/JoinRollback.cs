@@ -7,40 +7,38 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>
-/// Undoes in the cluster what a join had done there before it failed: the node, and its place in the managers' group.
-/// </summary>
+/// <summary>Rolls back a failed join: removes the new node from the cluster and from the Raft group.</summary>
 /// <param name="managers"><c>ip:port</c></param>
 internal sealed partial class JoinRollback(
     LiveIdentity identity, IReadOnlyList<string> managers, HostContext context, ILogger logger) : IAsyncDisposable
 {
-    /// <summary>For all of it. Who is not heard must be removed by hand.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    /// <summary>The timeout of the whole rollback. If it expires, the node must be removed manually.</summary>
+    private static readonly TimeSpan RollbackTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Stopped only when the others have let it go: its vote may be needed for that.</summary>
+    /// <summary>Stopped only after the Raft group has removed it, because the removal may need its vote.</summary>
     public RunningManager? Manager { private get; set; }
 
     public async ValueTask DisposeAsync()
     {
-        using var limit = new CancellationTokenSource(Limit, context.Time);
+        using var limit = new CancellationTokenSource(RollbackTimeout, context.Time);
         var why = "no leader responded in time";
         try
         {
             foreach (var manager in managers)
             {
-                if (await ProblemAsync(manager, limit.Token) is { } problem)
+                if (await TryWithdrawAsync(manager, limit.Token) is { } problem)
                 {
                     why = problem;
                     continue;
                 }
                 why = "the managers did not remove it in time";
-                await UntilNoMemberAsync(limit.Token);
+                await WaitForRemovalAsync(limit.Token);
                 return;
             }
         }
         catch (OperationCanceledException)
         {
-            // The time is up.
+            // The timeout is logged below.
         }
         finally
         {
@@ -50,7 +48,7 @@ internal sealed partial class JoinRollback(
         LogStays(logger, identity.Current.NodeId.Value, why);
     }
 
-    private async Task<string?> ProblemAsync(string manager, CancellationToken ct)
+    private async Task<string?> TryWithdrawAsync(string manager, CancellationToken ct)
     {
         try
         {
@@ -63,7 +61,7 @@ internal sealed partial class JoinRollback(
         }
     }
 
-    private async Task UntilNoMemberAsync(CancellationToken ct)
+    private async Task WaitForRemovalAsync(CancellationToken ct)
     {
         if (Manager is null)
             return;

@@ -415,7 +415,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     }
 
     /// <summary>Starts or stops the manager to match the node's desired role, until cancelled.</summary>
-    public Task KeepRoleAsync(CancellationToken ct) => _roles.RunAsync(TryReconcileRoleAsync, ct);
+    public Task ReconcileRoleAsync(CancellationToken ct) => _roles.RunAsync(TryReconcileRoleAsync, ct);
 
     /// <summary>Fencing: stops the exclusive tasks when their lease expires, unless this manager is unlocked.</summary>
     public async Task FenceWhileLockedAsync(CancellationToken ct)

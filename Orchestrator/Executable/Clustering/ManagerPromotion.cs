@@ -11,28 +11,28 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Clustering;
 
-/// <summary>Makes a node a member of the managers' group, and takes it back. The caller has the node's turn.</summary>
+/// <summary>Adds this node to the Raft group, and removes it. The caller holds the node's command lock.</summary>
 internal sealed partial class ManagerPromotion(HostContext context, ILogger logger)
 {
-    /// <summary>Whoever holds the node's turn keeps other commands waiting.</summary>
-    private static readonly TimeSpan AskLimit = TimeSpan.FromSeconds(5);
+    /// <summary>Short, because other commands wait while the command lock is held.</summary>
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _log = new DataPaths(context.Options.DataDirectory).Log;
 
     /// <summary>
-    /// Opens the log of a new member, or the one that is there, and listens. It asks to be taken in by itself, for as
-    /// long as it is not: <see cref="ManagerReplica.JoinAsync"/> waits for it.
+    /// Opens the existing Raft log or creates one, and listens. The manager then requests to join the group until it is
+    /// a member: <see cref="ManagerReplica.JoinAsync"/> waits for that.
     /// </summary>
-    /// <param name="options"><see cref="ManagerOptions.IfNew"/> is found out here</param>
-    /// <exception cref="GroupException">no manager that leads answers</exception>
+    /// <param name="options">this method sets <see cref="ManagerOptions.IfNew"/></param>
+    /// <exception cref="GroupException">no leader responds</exception>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
     public async Task<RunningManager> BeginAsync(ManagerOptions options, LiveIdentity identity, CancellationToken ct)
     {
         var member = await GroupStart.PrepareAsync(_log, ClientOf(identity), options.Managers(), context.Ids, ct);
-        var side = await RunningManager.OpenAsync(options with { IfNew = member }, identity, context);
-        LogBegun(logger, options.Addresses.AdvertisedFrom(side.EndPoint));
-        return side;
+        var running = await RunningManager.OpenAsync(options with { IfNew = member }, identity, context);
+        LogBegun(logger, options.Addresses.AdvertisedFrom(running.EndPoint));
+        return running;
     }
 
     /// <summary>A log may be discarded only while the other managers have a quorum without it.</summary>
@@ -40,7 +40,7 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     public Task RequireQuorumAsync(LiveIdentity identity, IEnumerable<string> others, CancellationToken ct) =>
         ClientOf(identity).AskAsync(others, ct);
 
-    /// <summary>Removes what an earlier time as a manager has left: its member never comes back.</summary>
+    /// <summary>Deletes the data of an earlier period as a manager. That Raft member never rejoins.</summary>
     public void Forget()
     {
         foreach (var path in new[] { new DataPaths(context.Options.DataDirectory).History, _log })
@@ -48,29 +48,29 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
                 Directory.Delete(path, recursive: true);
     }
 
-    public async Task EndAsync(RunningManager side)
+    public async Task EndAsync(RunningManager running)
     {
-        await side.DisposeAsync();
+        await running.DisposeAsync();
         Forget();
         LogEnded(logger);
     }
 
-    /// <summary>Where this host listens as a manager, when nobody has said so.</summary>
-    /// <param name="state">what was said when it joined</param>
-    /// <exception cref="GroupException">it cannot be found out</exception>
+    /// <summary>The listen and advertise addresses: as configured, or else by the route to another manager.</summary>
+    /// <param name="state">the settings given when this host joined</param>
+    /// <exception cref="GroupException">the addresses cannot be determined</exception>
     public async Task<AddressChoice> FindAddressesAsync(
         StoredNode state, IEnumerable<string> managers, CancellationToken ct)
     {
         var host = AddressChoice.OfThisHost();
-        var said = state.AdvertiseAddress.Length > 0 ? state.AdvertiseAddress : context.Options.Advertise;
+        var configured = state.AdvertiseAddress.Length > 0 ? state.AdvertiseAddress : context.Options.Advertise;
         try
         {
-            if (said.Length > 0)
-                return AddressChoice.From(state.ListenAddress, said, context.Options.Listen, host);
+            if (configured.Length > 0)
+                return AddressChoice.From(state.ListenAddress, configured, context.Options.Listen, host);
             var found = new List<IPEndPoint>();
             foreach (var manager in managers)
                 found.AddRange(await ResolveAsync(manager, ct));
-            // A loopback address may be this host's own agent's way to its manager: it says least.
+            // Loopback addresses come last: they may be the local agent's address for this host's own manager.
             foreach (var manager in found.OrderBy(known => IPAddress.IsLoopback(known.Address)))
                 if (TryTowards(manager, state.ListenAddress, host) is { } choice)
                     return choice;
@@ -84,7 +84,7 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     }
 
     private GroupClient ClientOf(LiveIdentity identity) =>
-        new(ClusterConnector.ForNode(identity, context.Time), context.Time) { Limit = AskLimit };
+        new(ClusterConnector.ForNode(identity, context.Time), context.Time) { Limit = RequestTimeout };
 
     private AddressChoice? TryTowards(IPEndPoint manager, string listen, IReadOnlyList<HostAddress> host)
     {
@@ -94,7 +94,7 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
         }
         catch (SocketException)
         {
-            return null; // no way there; perhaps to the next one
+            return null; // no route to this manager; the caller tries the next one
         }
     }
 

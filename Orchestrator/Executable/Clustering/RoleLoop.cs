@@ -60,7 +60,7 @@ internal sealed partial class RoleLoop(
                     await DiscardLogAsync(node);
                     break;
             }
-            // A worker never locks. The log goes first, because its key would become readable.
+            // A worker has no autolock. The log is deleted first, because disabling autolock would expose its key.
             if (!node.State.Manager && !context.Seal.IsAt(""))
             {
                 _promotion.Forget();
@@ -134,11 +134,11 @@ internal sealed partial class RoleLoop(
     {
         if (state.AdvertiseAddress == manager.Address)
             return state;
-        var located = state.Copy();
-        (located.ListenAddress, located.AdvertiseAddress) = (manager.EndPoint.ToString(), manager.Address);
-        stateFile.Save(located);
-        LogMoved(logger, state.AdvertiseAddress, located.AdvertiseAddress);
-        return located;
+        var updated = state.Copy();
+        (updated.ListenAddress, updated.AdvertiseAddress) = (manager.EndPoint.ToString(), manager.Address);
+        stateFile.Save(updated);
+        LogMoved(logger, state.AdvertiseAddress, updated.AdvertiseAddress);
+        return updated;
     }
 
     private async Task BecomeManagerAsync(RunningNode node, CancellationToken ct)

@@ -42,8 +42,7 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
         throw NodeRefusals.AlreadyMember("It can rejoin as the same node once the managers are upgraded.");
     }
 
-    /// <summary>A worker with an expired certificate cannot tell the managers that it leaves, so its node stays.
-    /// </summary>
+    /// <summary>Keeps an expired identity for a rejoin. The worker cannot report leaving, so its node stays.</summary>
     public void KeepIfExpired(RunningNode leaving)
     {
         if (!leaving.State.Manager && HasExpired(leaving.Identity.Current))

@@ -5,8 +5,8 @@ using System.Net.Sockets;
 namespace Orchestrator.Executable.Composition;
 
 /// <summary>This host's listen and advertise addresses.</summary>
-/// <param name="Listen">port 0 = any free one</param>
-/// <param name="Advertise">port 0 = the one it listens on</param>
+/// <param name="Listen">port 0 selects any free port</param>
+/// <param name="Advertise">port 0 means the listening port</param>
 internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
 {
     /// <param name="listen">as the user wrote it; empty = <paramref name="defaultListen"/></param>
@@ -21,7 +21,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
             return new AddressChoice(listenOn, Resolve(advertise, listenOn.Port, host, "--advertise-addr"));
         if (!listenOn.Address.Equals(IPAddress.Any) && !listenOn.Address.Equals(IPAddress.IPv6Any))
             return new AddressChoice(listenOn, listenOn);
-        return new AddressChoice(listenOn, new IPEndPoint(OnlyOne(host), listenOn.Port));
+        return new AddressChoice(listenOn, new IPEndPoint(SoleAddress(host), listenOn.Port));
     }
 
     /// <exception cref="FormatException"><paramref name="listen"/> is malformed</exception>
@@ -83,8 +83,8 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     /// <summary>False for the docker CLI's default value, so that the daemon's own setting applies.</summary>
     public static bool IsExplicit(string listen) => listen.Length > 0 && listen != $"0.0.0.0:{Defaults.ClusterPort}";
 
-    /// <summary><c>ip:port</c> where others reach this host.</summary>
-    /// <param name="listening">with the real port</param>
+    /// <summary>The <c>ip:port</c> at which other hosts reach this one.</summary>
+    /// <param name="listening">the bound endpoint, with the actual port</param>
     public string AdvertisedFrom(IPEndPoint listening) =>
         new IPEndPoint(Advertise.Address, Advertise.Port == 0 ? listening.Port : Advertise.Port).ToString();
 
@@ -119,7 +119,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         return hasPort ? endPoint : new IPEndPoint(endPoint.Address, defaultPort);
     }
 
-    private static IPAddress OnlyOne(IReadOnlyList<HostAddress> host)
+    private static IPAddress SoleAddress(IReadOnlyList<HostAddress> host)
     {
         var candidates = host
             .Where(address =>

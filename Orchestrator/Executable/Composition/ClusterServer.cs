@@ -15,7 +15,7 @@ namespace Orchestrator.Executable.Composition;
 /// <summary>The server on the cluster port: HTTP/2 over mutual TLS 1.3.</summary>
 internal sealed class ClusterServer : IAsyncDisposable
 {
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
     private const int MaxConnections = 20_000;
 
     private readonly WebApplication _application;
@@ -57,7 +57,7 @@ internal sealed class ClusterServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        using var limit = new CancellationTokenSource(StopLimit);
+        using var limit = new CancellationTokenSource(StopTimeout);
         await _application.StopAsync(limit.Token);
         await _application.DisposeAsync();
     }

@@ -6,10 +6,10 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>What a cluster gets with a higher level, since a new one has it from its beginning. Pure.</summary>
+/// <summary>Builds the transaction that raises a cluster's log format, with the data that it requires. Pure.</summary>
 internal static class FormatMigration
 {
-    /// <param name="network">id of the one that every cluster with networks has</param>
+    /// <param name="network">the ID for the ingress network, if the migration creates it</param>
     public static Transaction To(int level, StateSnapshot state, NetworkId network, DateTimeOffset now)
     {
         var (cluster, changes) = (state.Cluster!, new List<Change>());

@@ -20,23 +20,23 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     /// <summary>Longer than the list timeout, because creating or removing involves a network driver.</summary>
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>For the first network the router and the driver have to start.</summary>
-    private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
+    /// <summary>Long, because the router and the network driver have to start for the first network.</summary>
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan WaitPoll = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
     public async Task<bool> WaitForAsync(NetworkId network, TimeProvider time, CancellationToken ct)
     {
-        var wanted = new Engine.NetworksListParameters
+        var query = new Engine.NetworksListParameters
         {
             Filters = Filters.Of(("label", [$"{LabelNames.NetworkId}={network.Value}"])),
         };
         try
         {
-            for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < WaitLimit;)
+            for (var start = time.GetTimestamp(); time.GetElapsedTime(start) < WaitTimeout;)
             {
-                await Task.Delay(WaitPoll, time, ct);
-                if (await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(wanted, token), ct)
+                await Task.Delay(PollInterval, time, ct);
+                if (await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct)
                     is [_, ..])
                     return true;
             }
@@ -53,7 +53,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         try
         {
             var all = await engine.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
-            return [.. all.Where(IsOwn).Select(Write)];
+            return [.. all.Where(IsUserDefined).Select(ToDto)];
         }
         catch (RuntimeException e)
         {
@@ -65,8 +65,8 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     public Task<NetworkCreateResponseDto> CreateAsync(NetworkCreateDto network, CancellationToken ct) =>
         AskAsync(async (docker, token) =>
         {
-            var made = await docker.Networks.CreateNetworkAsync(Read(network), token);
-            return new NetworkCreateResponseDto { Id = made.ID, Warning = made.Warning ?? "" };
+            var created = await docker.Networks.CreateNetworkAsync(ToEngine(network), token);
+            return new NetworkCreateResponseDto { Id = created.ID, Warning = created.Warning ?? "" };
         }, ct);
 
     public Task RemoveAsync(string id, CancellationToken ct) => AskAsync(async (docker, token) =>
@@ -93,11 +93,11 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
     }
 
     /// <summary>Excludes the engine's predefined networks and those that back a cluster network.</summary>
-    private static bool IsOwn(Engine.NetworkResponse network) => network.Scope == Local
+    private static bool IsUserDefined(Engine.NetworkResponse network) => network.Scope == Local
         && !NodeNetworks.Has(network.Name)
         && network.Labels?.ContainsKey(LabelNames.ClusterId) != true;
 
-    private static NetworkDto Write(Engine.NetworkResponse network) => new()
+    private static NetworkDto ToDto(Engine.NetworkResponse network) => new()
     {
         Name = network.Name,
         Id = network.ID,
@@ -110,7 +110,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         {
             Driver = network.IPAM?.Driver,
             Options = network.IPAM?.Options?.ToDictionary(),
-            Config = [.. (network.IPAM?.Config ?? []).Select(Write)],
+            Config = [.. (network.IPAM?.Config ?? []).Select(ToDto)],
         },
         Internal = network.Internal,
         Attachable = network.Attachable,
@@ -121,7 +121,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         Labels = network.Labels?.ToDictionary(),
     };
 
-    private static IpamPoolDto Write(Engine.IPAMConfig pool) => new()
+    private static IpamPoolDto ToDto(Engine.IPAMConfig pool) => new()
     {
         Subnet = pool.Subnet,
         IpRange = pool.IPRange,
@@ -129,7 +129,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         AuxiliaryAddresses = pool.AuxAddress?.ToDictionary(),
     };
 
-    private static Engine.NetworksCreateParameters Read(NetworkCreateDto network) => new()
+    private static Engine.NetworksCreateParameters ToEngine(NetworkCreateDto network) => new()
     {
         Name = network.Name ?? "",
         Driver = network.Driver ?? "",
@@ -140,7 +140,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         {
             Driver = ipam.Driver ?? "",
             Options = ipam.Options?.ToDictionary(),
-            Config = [.. (ipam.Config ?? []).Select(Read)],
+            Config = [.. (ipam.Config ?? []).Select(ToEngine)],
         },
         Internal = network.Internal,
         Attachable = network.Attachable,
@@ -151,7 +151,7 @@ internal sealed partial class LocalNetworks(EngineClient engine, ILogger log) : 
         Labels = network.Labels?.ToDictionary(),
     };
 
-    private static Engine.IPAMConfig Read(IpamPoolDto pool) => new()
+    private static Engine.IPAMConfig ToEngine(IpamPoolDto pool) => new()
     {
         Subnet = pool.Subnet,
         IPRange = pool.IpRange,

@@ -69,7 +69,7 @@ internal static class NodeSetup
     }
 
     /// <summary>The state to persist for a new manager.</summary>
-    /// <param name="listening">with the real port</param>
+    /// <param name="listening">the bound endpoint, with the actual port</param>
     public static StoredNode StateOf(
         NodeIdentity identity, AddressChoice chosen, IPEndPoint listening, string runtime) => new()
     {

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Streams;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Gives the API streams to nodes.</summary>
+/// <summary>Opens streams to nodes for the API.</summary>
 internal sealed class NodeStreams(StreamBroker broker) : INodeStreams
 {
     public Task<NodeStream> OpenAsync(NodeId node, StreamRequest request, CancellationToken ct) =>

@@ -10,14 +10,14 @@ internal enum RoleStep
     ReplaceMember,
 }
 
-/// <summary>A host's part in the managers' group follows its certificate. Pure.</summary>
+/// <summary>Decides how a host's Raft membership must change to match the role in its certificate. Pure.</summary>
 /// <param name="Certificate">the role that the cluster has confirmed</param>
-/// <param name="Wanted">the role that the managers want this node to have, as last heard; null = unsaid</param>
-/// <param name="Manages">the manager's side runs</param>
-/// <param name="WasRemoved">its member was removed from the group, for ever</param>
+/// <param name="Wanted">the desired role that the managers last sent; null if they have sent none</param>
+/// <param name="Manages">a manager is running on this host</param>
+/// <param name="WasRemoved">this member was permanently removed from the Raft group</param>
 internal readonly record struct RoleDecision(NodeRole Certificate, NodeRole? Wanted, bool Manages, bool WasRemoved)
 {
-    /// <summary>Its log lacks entries that it had acknowledged, as after a restore from a snapshot.</summary>
+    /// <summary>The Raft log lacks entries that it had acknowledged, as after a restore from a snapshot.</summary>
     public bool HasLostData { get; init; }
 
     public RoleStep Next()

@@ -15,10 +15,10 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>A manager: its role, and its door to the cluster.</summary>
+/// <summary>A running manager: its Raft replica and its listener on the cluster port.</summary>
 internal sealed class RunningManager : IAsyncDisposable
 {
-    private static readonly TimeSpan ReadyLimit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(3);
 
     private readonly ClusterServer _server;
     private readonly HostContext _context;
@@ -52,13 +52,13 @@ internal sealed class RunningManager : IAsyncDisposable
 
     public UsageSource Usage { get; }
 
-    /// <summary>Where it listens for the cluster, with the real port.</summary>
+    /// <summary>The bound endpoint, with the actual port.</summary>
     public IPEndPoint EndPoint => _server.EndPoint;
 
-    /// <summary><c>ip:port</c> where others reach it.</summary>
+    /// <summary>The advertised <c>ip:port</c>.</summary>
     public string Address { get; }
 
-    /// <summary>Where this host's own agent reaches it.</summary>
+    /// <summary>The address at which this host's own agent reaches the manager.</summary>
     public string LocalAddress
     {
         get
@@ -69,44 +69,44 @@ internal sealed class RunningManager : IAsyncDisposable
     }
 
     /// <summary>Registers all routes of the cluster port.</summary>
-    /// <param name="side">returns null until the port is open</param>
+    /// <param name="self">returns null until the port is open</param>
     public static void MapRoutes(
-        IEndpointRouteBuilder routes, StateStore store, Func<RunningManager?> side, HostContext context)
+        IEndpointRouteBuilder routes, StateStore store, Func<RunningManager?> self, HostContext context)
     {
         var logger = context.Logging.For("Roles.RunningManager");
         DispatchingEndpoints.Map(
-            routes, store, () => side()?._role?.Dispatcher, () => side()?._role?.LeaderAddress ?? "", context.Time);
+            routes, store, () => self()?._role?.Dispatcher, () => self()?._role?.LeaderAddress ?? "", context.Time);
         LeaderEndpoint.Map(
-            routes, (term, ct) => side()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
-        StreamEndpoint.Map(routes, () => side()?._streams);
-        GroupEndpoints.Map(routes, () => side()?._role?.Admission);
-        HistoryEndpoint.Map(routes, () => side()?._role?.History, peer => side()?._role?.IsManager(peer) ?? false);
-        PeerEndpoint.Map(routes, () => side()?._role?.Receiver, logger);
+            routes, (term, ct) => self()?._role?.NextLeaderAsync(term, ct) ?? Task.FromResult<LeaderNotice?>(null));
+        StreamEndpoint.Map(routes, () => self()?._streams);
+        GroupEndpoints.Map(routes, () => self()?._role?.Admission);
+        HistoryEndpoint.Map(routes, () => self()?._role?.History, peer => self()?._role?.IsManager(peer) ?? false);
+        PeerEndpoint.Map(routes, () => self()?._role?.Receiver, logger);
         PeerLinksEndpoint.Map(
-            routes, () => side()?._role?.Node.Status, peer => side()?._role?.IsManager(peer) ?? false, context.Time);
+            routes, () => self()?._role?.Node.Status, peer => self()?._role?.IsManager(peer) ?? false, context.Time);
     }
 
-    /// <summary>Listens, and then takes part in the managers' group.</summary>
+    /// <summary>Listens on the cluster port, and then starts the Raft replica.</summary>
     /// <exception cref="IOException">the address cannot be listened on</exception>
     /// <exception cref="LogException">the log cannot be used</exception>
     public static async Task<RunningManager> OpenAsync(
         ManagerOptions options, LiveIdentity identity, HostContext context)
     {
-        // The door first: what it is reached under is part of the member. Until there is one, callers are told to wait.
-        RunningManager? side = null;
+        // Listen first, because the Raft member needs the address. Until the replica runs, clients must retry.
+        RunningManager? self = null;
         var store = new StateStore();
         var server = await ClusterServer.StartAsync(
-            options.Addresses.Listen, identity, context, routes => MapRoutes(routes, store, () => side, context));
-        side = new RunningManager(
+            options.Addresses.Listen, identity, context, routes => MapRoutes(routes, store, () => self, context));
+        self = new RunningManager(
             server, options.Addresses.AdvertisedFrom(server.EndPoint), identity, context);
         try
         {
-            side._role = ManagerReplica.Start(store, side.Address, options, identity, context, side.Streams);
-            return side;
+            self._role = ManagerReplica.Start(store, self.Address, options, identity, context, self.Streams);
+            return self;
         }
         catch
         {
-            await side.DisposeAsync();
+            await self.DisposeAsync();
             throw;
         }
     }
@@ -114,20 +114,20 @@ internal sealed class RunningManager : IAsyncDisposable
     /// <inheritdoc cref="StreamBroker.TryConnectLocally"/>
     public Stream? TryConnectLocally(string id, NodeId node) => _streams.TryConnectLocally(id, node, _stopping.Token);
 
-    /// <summary>So that whoever has made a cluster finds its first node ready; not for long.</summary>
+    /// <summary>Waits briefly until the node is ready, so that a new cluster shows its first node as ready.</summary>
     public async Task UntilReadyAsync(NodeId node, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ReadyLimit, _context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var limit = new CancellationTokenSource(ReadyTimeout, _context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
-            await foreach (var change in Role.Store.WatchAsync(0, either.Token))
+            await foreach (var change in Role.Store.WatchAsync(0, linked.Token))
                 if (change.Snapshot.Node(node) is { IsReady: true })
                     return;
         }
         catch (OperationCanceledException)
         {
-            // It is a node all the same.
+            // The node exists even if it is not ready yet.
         }
     }
 
@@ -145,12 +145,12 @@ internal sealed class RunningManager : IAsyncDisposable
 /// <summary>How a manager is set up on this host.</summary>
 internal sealed record ManagerOptions(AddressChoice Addresses)
 {
-    /// <summary>Who it is in the group when its log is empty; null: the first of a new group.</summary>
+    /// <summary>The Raft member to create if the log is empty; null for the first member of a new group.</summary>
     public NewMember? IfNew { get; init; }
 
-    /// <summary>Where other managers were last heard of, <c>ip:port</c>.</summary>
+    /// <summary>Returns the last known <c>ip:port</c> of the other managers.</summary>
     public Func<IEnumerable<string>> Managers { get; init; } = static () => [];
 
-    /// <summary>Told when this member was removed from the group.</summary>
+    /// <summary>Called when this member was removed from the Raft group.</summary>
     public Action Removed { get; init; } = static () => { };
 }

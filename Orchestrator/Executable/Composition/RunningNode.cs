@@ -16,7 +16,7 @@ using Orchestrator.NodeAgent.Traffic;
 namespace Orchestrator.Executable.Composition;
 
 /// <summary>The state and identity with which a node starts.</summary>
-/// <param name="Manager">running already; null for a worker</param>
+/// <param name="Manager">already running; null for a worker</param>
 internal sealed record RunningNodeContext(StoredNode State, LiveIdentity Identity, RunningManager? Manager);
 
 /// <summary>Callbacks from a running node to the daemon.</summary>
@@ -57,7 +57,7 @@ internal sealed class RunningNode : IAsyncDisposable
     /// <summary>Null while this node is a worker.</summary>
     public RunningManager? Manager => _manager;
 
-    /// <summary><c>ip:port</c> of the managers that are known here.</summary>
+    /// <summary>The <c>ip:port</c> of the managers that the agent knows.</summary>
     public ImmutableArray<string> KnownManagers => _agent.Managers;
 
     /// <summary>The next step in reconciling this node's Raft membership.</summary>
@@ -67,7 +67,7 @@ internal sealed class RunningNode : IAsyncDisposable
         HasLostData = Manager is { Role.Node.Status.LostData.Length: > 0 },
     }.Next();
 
-    /// <summary>As the runtime last described itself.</summary>
+    /// <summary>The node description that the runtime last reported.</summary>
     public NodeDescription Description => _agent.Description;
 
     public FirewallNeeds OverlayNeeds => _network.ReadFirewallNeeds();

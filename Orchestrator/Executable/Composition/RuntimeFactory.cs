@@ -16,8 +16,8 @@ internal static partial class RuntimeFactory
     public const string Process = "process";
 
     /// <summary>
-    /// Decides once, when the host becomes a node: a later start must find the same tasks again, also when the engine
-    /// comes up after the daemon.
+    /// Runs once, when the host becomes a node. Later starts keep the choice, so that they find the same tasks even if
+    /// the engine starts after the daemon.
     /// </summary>
     /// <exception cref="RuntimeException">Docker was requested but the engine does not respond</exception>
     public static async Task<string> ChooseAsync(HostContext context, CancellationToken ct)
@@ -40,9 +40,9 @@ internal static partial class RuntimeFactory
         if (kind == Docker)
         {
             var client = new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time);
-            var ledger = Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, "images.json");
+            var imagesFile = Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, "images.json");
             return new DockerRuntime(
-                client, cluster, context.Time, logger, new ImageStore(client, ledger, context.Time, logger));
+                client, cluster, context.Time, logger, new ImageStore(client, imagesFile, context.Time, logger));
         }
         var options = new ProcessRuntimeOptions(context.Options.DataDirectory, cluster, Environment.ProcessPath!)
         {

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Streams;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Gives the API the logs and statistics of tasks.</summary>
+/// <summary>Reads the logs and statistics of tasks for the API.</summary>
 internal sealed class TaskOutput(TaskStreams streams) : ITaskLogs, ITaskStats
 {
     public IAsyncEnumerable<LogLine> ReadAsync(

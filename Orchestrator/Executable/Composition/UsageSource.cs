@@ -5,7 +5,7 @@ using Orchestrator.Manager.Usage;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>Gives the API the leader's usage snapshot.</summary>
+/// <summary>Reads the leader's usage snapshot for the API.</summary>
 /// <param name="leading">null unless this manager is the leader</param>
 internal sealed class UsageSource(Func<Dispatcher?> leading, UsageRelay relay) : IUsageSource
 {

@@ -54,12 +54,12 @@ public sealed record DaemonOptions
     public IPEndPoint? MetricsAddress { get; init; }
 
     /// <summary>The web UI listener; null uses the default loopback port, if it is free.</summary>
-    public IPEndPoint? PageAddress { get; init; }
+    public IPEndPoint? WebUiAddress { get; init; }
 
-    public bool ServesPage { get; init; } = true;
+    public bool ServesWebUi { get; init; } = true;
 
     /// <summary>The external URL of the web UI behind a reverse proxy; null uses the listener's address.</summary>
-    public Uri? PageUrl { get; init; }
+    public Uri? WebUiUrl { get; init; }
 
     /// <summary>The PEM certificate for clients that do not trust the cluster's CA; null: self-signed.</summary>
     public string? TlsCertificate { get; init; }
@@ -113,7 +113,7 @@ public sealed record DaemonOptions
     /// <summary>Registries where a manager resolves tags without TLS. Engines have their own setting.</summary>
     public InsecureRegistries InsecureRegistries { get; init; } = new();
 
-    /// <summary>As <see cref="LogLevels"/> reads it.</summary>
+    /// <summary>In the syntax of <see cref="LogLevels"/>.</summary>
     public string LogLevel { get; init; } = LogLevels.Usual;
 
     public LogFormat LogFormat { get; init; }
@@ -125,12 +125,12 @@ public sealed record DaemonOptions
     public TimeSpan RaftElection { get; init; } = RaftNodeOptions.DefaultElection;
 
     /// <summary>
-    /// Changes after which a manager's log is replaced by a snapshot; a tenth of them stays for managers that lag.
+    /// Log entries after which a manager takes a Raft snapshot. A tenth of them is kept for followers that lag.
     /// Null: the cluster's snapshot interval applies.
     /// </summary>
     public int? RaftSnapshotEntries { get; init; }
 
-    /// <param name="machineName">the host's own name, when none is set</param>
+    /// <param name="machineName">the default for the hostname setting</param>
     /// <exception cref="OptionException">a value cannot be used</exception>
     public static DaemonOptions From(OptionSources sources, string machineName)
     {
@@ -138,20 +138,20 @@ public sealed record DaemonOptions
         var hosts = Many(sources, "hosts", OptionValues.ApiHost).ToArray();
         var options = new DaemonOptions
         {
-            DataDirectory = Path.GetFullPath(One(sources, "data-dir") ?? defaults.DataDirectory),
-            PluginDirectory = Path.GetFullPath(One(sources, "plugin-dir") ?? defaults.PluginDirectory),
-            SocketPath = Path.GetFullPath(OptionValues.UnixPath(One(sources, "socket") ?? defaults.SocketPath)),
+            DataDirectory = Path.GetFullPath(Scalar(sources, "data-dir") ?? defaults.DataDirectory),
+            PluginDirectory = Path.GetFullPath(Scalar(sources, "plugin-dir") ?? defaults.PluginDirectory),
+            SocketPath = Path.GetFullPath(OptionValues.UnixPath(Scalar(sources, "socket") ?? defaults.SocketPath)),
             TcpHosts = [.. hosts.Where(host => !host.IsTls).Select(host => host.Address)],
             TlsHosts = [.. hosts.Where(host => host.IsTls).Select(host => host.Address)],
             MetricsAddress = Parse(sources, "metrics-addr", OptionValues.MetricsEndPoint),
-            ServesPage = One(sources, "ui-addr") != OptionValues.Nowhere,
-            PageAddress = Parse(sources, "ui-addr", OptionValues.PageEndPoint),
-            PageUrl = Parse(sources, "ui-url", OptionValues.WebAddress),
-            TlsCertificate = One(sources, "tls-cert"),
-            TlsKey = One(sources, "tls-key"),
+            ServesWebUi = Scalar(sources, "ui-addr") != OptionValues.Nowhere,
+            WebUiAddress = Parse(sources, "ui-addr", OptionValues.WebUiEndPoint),
+            WebUiUrl = Parse(sources, "ui-url", OptionValues.WebAddress),
+            TlsCertificate = Scalar(sources, "tls-cert"),
+            TlsKey = Scalar(sources, "tls-key"),
             HookAddress = Parse(sources, "hook-addr", OptionValues.HookEndPoint),
             Listen = Parse(sources, "listen-addr", OptionValues.EndPoint) ?? defaults.Listen,
-            Advertise = One(sources, "advertise-addr") ?? defaults.Advertise,
+            Advertise = Scalar(sources, "advertise-addr") ?? defaults.Advertise,
             Discovery = DiscoveryOptions.Read(sources),
             JoinTokenFile = DiscoveryOptions.ReadTokenFile(sources),
             Hostname = Parse(sources, "hostname", OptionValues.Hostname) ?? machineName,
@@ -163,7 +163,7 @@ public sealed record DaemonOptions
             GenericResources =
                 ResourceOptions.Checked(Many(sources, "generic-resources", ResourceOptions.Generic)),
             AllowedHostAccess = Many(sources, "allow-host-access", NodeAllowances.Parse)
-                .Aggregate(AgentAbilities.None, (all, one) => all | one),
+                .Aggregate(AgentAbilities.None, (all, ability) => all | ability),
             MinFreeDisk = Threshold(sources, "min-free-disk") ?? defaults.MinFreeDisk,
             MinFreeMemory = Threshold(sources, "min-free-memory") ?? defaults.MinFreeMemory,
             ImageGcFreeDisk = Threshold(sources, "image-gc-free-disk") ?? defaults.ImageGcFreeDisk,
@@ -209,7 +209,7 @@ public sealed record DaemonOptions
     private static FreeSpaceThreshold? Threshold(OptionSources sources, string name) =>
         Parse(sources, name, text => (FreeSpaceThreshold?)FreeSpaceThreshold.Parse(text));
 
-    private static string? One(OptionSources sources, string name) => Parse(sources, name, text => text);
+    private static string? Scalar(OptionSources sources, string name) => Parse(sources, name, text => text);
 
     private static T? Parse<T>(OptionSources sources, string name, Func<string, T?> parse)
     {

@@ -2,8 +2,7 @@ using Orchestrator.NodeAgent.Discovery;
 
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>Reads the discovery settings. Errors do not repeat the values, which may be credentials by mistake.
-/// </summary>
+/// <summary>Reads the discovery settings. Errors never quote the values, which may contain credentials.</summary>
 internal static class DiscoveryOptions
 {
     /// <exception cref="OptionException">a value is invalid</exception>

@@ -26,7 +26,7 @@ public sealed record OptionSources(
     }
 
     /// <summary>Reads the configuration file: one JSON object of strings and lists of strings.</summary>
-    /// <exception cref="OptionException">the file is there but cannot be used</exception>
+    /// <exception cref="OptionException">the file exists but cannot be used</exception>
     public static IReadOnlyDictionary<string, string[]> ReadFile(string path, IReadOnlyCollection<string> knownNames)
     {
         if (!System.IO.File.Exists(path))

@@ -42,8 +42,8 @@ internal static class OptionValues
             throw new FormatException(
                 "expected tcp://ADDRESS:PORT or tls://ADDRESS:PORT (the unix socket is --socket)");
         var endPoint = EndPoint(address, Defaults.ApiPort);
-        var isPlain = scheme == "tcp" && IPAddress.IsLoopback(endPoint.Address);
-        return isPlain ? (EndPoint(address), false) : (endPoint, true);
+        var isUnencrypted = scheme == "tcp" && IPAddress.IsLoopback(endPoint.Address);
+        return isUnencrypted ? (EndPoint(address), false) : (endPoint, true);
     }
 
     /// <summary><c>IP</c> or <c>IP:PORT</c>; the cluster's port when none is given.</summary>
@@ -53,7 +53,7 @@ internal static class OptionValues
     public static IPEndPoint MetricsEndPoint(string text) => EndPoint(text, MetricsPort);
 
     /// <summary>As <see cref="EndPoint(string)"/>, with the web UI port; null for <see cref="Nowhere"/>.</summary>
-    public static IPEndPoint? PageEndPoint(string text) => text == Nowhere ? null
+    public static IPEndPoint? WebUiEndPoint(string text) => text == Nowhere ? null
         : IPEndPoint.TryParse(text, out _) ? EndPoint(text, Defaults.PagePort)
         : throw new FormatException($"expected an IP address, IP:PORT, or {Nowhere}");
 
@@ -85,12 +85,12 @@ internal static class OptionValues
 
     public static KeyValuePair<string, string> Label(string text)
     {
-        var at = text.IndexOf('=', StringComparison.Ordinal);
-        if (at <= 0)
+        var equals = text.IndexOf('=', StringComparison.Ordinal);
+        if (equals <= 0)
             throw new FormatException("expected NAME=VALUE");
-        if (text[..at].Any(char.IsControl) || text.AsSpan().IndexOfAny(LabelText.Forbidden) >= 0)
+        if (text[..equals].Any(char.IsControl) || text.AsSpan().IndexOfAny(LabelText.Forbidden) >= 0)
             throw new FormatException("a label must not contain control characters");
-        return new(text[..at], text[(at + 1)..]);
+        return new(text[..equals], text[(equals + 1)..]);
     }
 
     public static string InsecureRegistry(string text) =>

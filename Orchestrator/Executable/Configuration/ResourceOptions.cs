@@ -35,14 +35,14 @@ internal static class ResourceOptions
         return all;
     }
 
-    private static long Plus(long one, long other) => one > long.MaxValue - other ? long.MaxValue : one + other;
+    private static long Plus(long left, long other) => left > long.MaxValue - other ? long.MaxValue : left + other;
 
     /// <summary>A count (<c>ssd=3</c>), a named unit (<c>gpu=uuid1</c>) or a device (<c>tty=/dev/ttyS0</c>).</summary>
     public static GenericResource Generic(string text)
     {
-        var at = text.IndexOf('=', StringComparison.Ordinal);
-        var (kind, value) = at < 0 ? (text, "") : (text[..at], text[(at + 1)..]);
-        if (!IsWord(kind) || !(IsWord(value) || (DevicePath.Is(value) && IsWord(value.Replace('/', '-')))))
+        var equals = text.IndexOf('=', StringComparison.Ordinal);
+        var (kind, value) = equals < 0 ? (text, "") : (text[..equals], text[(equals + 1)..]);
+        if (!IsName(kind) || !(IsName(value) || (DevicePath.Is(value) && IsName(value.Replace('/', '-')))))
             throw new FormatException("expected KIND=NUMBER, KIND=NAME or KIND=DEVICE, such as ssd=3, gpu=uuid1 or "
                 + $"tty=/dev/ttyS0; each part may have up to {MaxLength} letters, digits and the characters -_.:");
         return long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
@@ -50,6 +50,6 @@ internal static class ResourceOptions
             : new GenericResource { Kind = kind, Unit = value };
     }
 
-    private static bool IsWord(string text) => text.Length is > 0 and <= MaxLength
+    private static bool IsName(string text) => text.Length is > 0 and <= MaxLength
         && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or ':');
 }

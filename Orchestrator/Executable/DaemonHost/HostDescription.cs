@@ -10,7 +10,6 @@ internal static class HostDescription
 {
     private const long KiB = 1024;
 
-    /// <summary>Version of swarmnet.</summary>
     public static string Version { get; } =
         typeof(HostDescription).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!
             .InformationalVersion.Split('+')[0];

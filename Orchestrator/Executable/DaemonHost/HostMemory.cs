@@ -4,7 +4,7 @@ namespace Orchestrator.Executable.DaemonHost;
 internal static class HostMemory
 {
     /// <summary>
-    /// The second is for containers whose <c>/run</c> is on a disk, and for daemons that are not root.
+    /// <c>/dev/shm</c> is for containers whose <c>/run</c> is on a disk, and for daemons that are not root.
     /// </summary>
     private static readonly ImmutableArray<string> Candidates =
         Environment.IsPrivilegedProcess ? ["/run/swarmnet", "/dev/shm"] : ["/dev/shm"];

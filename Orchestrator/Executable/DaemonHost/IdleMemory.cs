@@ -41,7 +41,7 @@ internal static class IdleMemory
         BinaryPages.ProtectTypeDescriptors();
         using var timer = new PeriodicTimer(Period, time);
         var before = 0L;
-        var collected = -MaxGarbage; // the startup maps much of the binary, whatever it allocates
+        var collected = -MaxGarbage; // forces a first release: startup maps much of the binary
         while (await timer.WaitForNextTickAsync(ct))
         {
             var now = GC.GetTotalAllocatedBytes();

@@ -10,7 +10,7 @@ namespace Orchestrator.Executable.DaemonHost;
 internal sealed partial class LoopGroup(HostContext context, ILogger logger) : IAsyncDisposable
 {
     /// <summary>How long shutdown waits for a loop that ignores cancellation.</summary>
-    private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(4);
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _loops = [];
@@ -29,11 +29,11 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
         await _stopping.CancelAsync();
         try
         {
-            await Task.WhenAll(_loops).WaitAsync(StopLimit, context.Time, CancellationToken.None);
+            await Task.WhenAll(_loops).WaitAsync(StopTimeout, context.Time, CancellationToken.None);
         }
         catch (TimeoutException)
         {
-            LogStuck(logger, StopLimit.TotalSeconds);
+            LogStuck(logger, StopTimeout.TotalSeconds);
         }
         _stopping.Dispose();
     }
@@ -43,7 +43,7 @@ internal sealed partial class LoopGroup(HostContext context, ILogger logger) : I
         Activity.Current = null; // the loop is not part of the trace of the request that started it
         try
         {
-            // Off the caller's thread from the start: a loop may work long before it first waits.
+            // Yield first, because a loop may run for a long time before its first await.
             await Task.Yield();
             await loop(_stopping.Token);
             if (!_stopping.IsCancellationRequested)

@@ -11,10 +11,10 @@ namespace Orchestrator.Executable.DaemonHost;
 /// </summary>
 internal static partial class ShutdownUnit
 {
-    /// <summary>For all tasks to stop. systemd forces a reboot after 30 minutes.</summary>
+    /// <summary>The time for all tasks to stop. systemd forces a reboot after 30 minutes.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(15);
 
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Does nothing unless the daemon is a system service.</summary>
     public static async Task StartAsync(HostContext context, ILogger logger, CancellationToken ct)
@@ -45,10 +45,10 @@ internal static partial class ShutdownUnit
             LogNotStarted(logger, e.Message);
         }
 
-        async Task<ProgramAnswer?> RunAsync(string program, string[] arguments)
+        async Task<ProgramOutcome?> RunAsync(string program, string[] arguments)
         {
             using var process = ChildProcess.Start(ChildProcess.Piped(program, arguments));
-            return await process.CaptureAsync("", CommandLimit, context.Time, ct);
+            return await process.CaptureAsync("", CommandTimeout, context.Time, ct);
         }
     }
 

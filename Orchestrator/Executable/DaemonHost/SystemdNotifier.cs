@@ -53,7 +53,7 @@ public sealed partial class SystemdNotifier(string? socketPath, TimeSpan watchdo
         while (await timer.WaitForNextTickAsync(ct));
     }
 
-    /// <summary>Zero unless the watchdog is meant for this very process.</summary>
+    /// <summary>Zero unless the watchdog is configured for this process.</summary>
     internal static TimeSpan WatchdogPeriod(string? microseconds, string? pid, int self)
     {
         if (pid is { Length: > 0 } && pid != self.ToString(CultureInfo.InvariantCulture))

@@ -26,7 +26,7 @@ internal static class WebServer
     /// <summary>Bytes of a request that are read ahead of its handler.</summary>
     private const long ConnectionBuffer = 64 * 1024;
 
-    /// <param name="bind">supplies the bound socket of each address; null for the usual ones</param>
+    /// <param name="bind">supplies the bound socket of each address; null for Kestrel's default</param>
     /// <param name="isOnlyHttp2">HTTP/2 moves every request to the thread pool, so the sockets need not do so too. This
     /// saves several thread switches for each message</param>
     public static WebApplication Create(
@@ -101,11 +101,11 @@ internal static class WebServer
     /// <param name="hostname">replaces a wildcard listen address</param>
     public static string AddressOf(WebApplication application, string hostname)
     {
-        var listens = new Uri(application.Urls.First());
-        return IPAddress.TryParse(listens.Host.Trim('[', ']'), out var address)
+        var url = new Uri(application.Urls.First());
+        return IPAddress.TryParse(url.Host.Trim('[', ']'), out var address)
             && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any))
-            ? new UriBuilder(listens) { Host = hostname }.Uri.AbsoluteUri
-            : listens.AbsoluteUri;
+            ? new UriBuilder(url) { Host = hostname }.Uri.AbsoluteUri
+            : url.AbsoluteUri;
     }
 
     /// <summary>The daemon decides when to stop, not the web server.</summary>

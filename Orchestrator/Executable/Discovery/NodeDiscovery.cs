@@ -18,7 +18,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
     /// <summary>The known managers are tried first for this long. Most elections end within it.</summary>
     private static readonly TimeSpan SessionGrace = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(8);
+    private static readonly TimeSpan ExamineTimeout = TimeSpan.FromSeconds(8);
 
     private readonly LocalNode _node;
     private readonly HostContext _context;
@@ -110,7 +110,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         ? new ManagerRegistration(current.State.NodeId, manager.Address)
         : null;
 
-    /// <summary>Reads the source now, so that a fault shows before the day on which a node depends on it.</summary>
+    /// <summary>Queries the source for a diagnosis, so that a fault is found before a node depends on it.</summary>
     private async Task<DiscoveryFacts> ExamineAsync(CancellationToken ct)
     {
         var joins = _context.Options.JoinTokenFile is not null;
@@ -122,11 +122,11 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
             SearchProblem = _searching.Problem,
             RegistrationProblem = _registration?.Problem ?? "",
         };
-        using var timer = new CancellationTokenSource(ExamineLimit, _context.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var timer = new CancellationTokenSource(ExamineTimeout, _context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
-            var listed = await _source.ListAsync(either.Token);
+            var listed = await _source.ListAsync(linked.Token);
             return facts with { Addresses = listed.Addresses.Length, Ignored = listed.Ignored };
         }
         catch (DiscoveryException e)
@@ -135,7 +135,7 @@ internal sealed partial class NodeDiscovery : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return facts with { Error = $"no response within {ExamineLimit.TotalSeconds:0} s" };
+            return facts with { Error = $"no response within {ExamineTimeout.TotalSeconds:0} s" };
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search
         }
         catch (PeerException e)
         {
-            // The node may have missed a CA rotation. It accepts a new CA only with the signature of its own.
+            // The node may have missed a CA rotation. It accepts a new CA only if a CA that it trusts has signed it.
             if (e.Problem == PeerProblem.WrongCluster)
                 await node.Agent.TryCatchUpAsync(address, ct);
             return ManagerProbe.FailureOf(e);
@@ -47,7 +47,7 @@ internal sealed partial class Rediscovery(RunningNode node, ManagerSearch search
         try
         {
             leader = await _probe.LeaderAsync(address, _connector, ct);
-            // A manager that is cut off, or of a former group, must not end the search with an outdated leader.
+            // A partitioned manager, or one of a former group, must not end the search with an outdated leader.
             await ManagerProbe.IdentifyAsync(leader, _connector, ct);
         }
         catch (PeerException e)

@@ -30,22 +30,22 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
 
     private async Task<string?> SearchAsync(JoinToken token, CancellationToken ct)
     {
-        using var turn = new SemaphoreSlim(1);
+        using var joinLock = new SemaphoreSlim(1);
         var (isAdmitted, failure) = (false, (SearchFailure?)null);
         return await search.RunAsync(AttemptAsync, ct);
 
-        async Task<SearchFailure?> AttemptAsync(string address, CancellationToken attempt)
+        async Task<SearchFailure?> AttemptAsync(string address, CancellationToken attemptToken)
         {
             try
             {
-                // A join blocks init, join and leave, so only a verified manager gets that far.
-                await _probe.VerifyAsync(address, token, attempt);
+                // A join blocks init, join and leave, so the manager is verified first.
+                await _probe.VerifyAsync(address, token, attemptToken);
             }
             catch (PeerException e)
             {
                 return ManagerProbe.FailureOf(e);
             }
-            await turn.WaitAsync(attempt);
+            await joinLock.WaitAsync(attemptToken);
             try
             {
                 // After an admission, each further address would only create and remove another node.
@@ -55,8 +55,8 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
                 await node.JoinUnattendedAsync(command, identity =>
                 {
                     isAdmitted = true;
-                    return AdvertisedAsync(address, identity, attempt);
-                }, attempt);
+                    return AdvertisedAsync(address, identity, attemptToken);
+                }, attemptToken);
                 return failure = null;
             }
             catch (ApiException e)
@@ -65,7 +65,7 @@ internal sealed class UnattendedJoin(LocalNode node, string tokenFile, ManagerSe
             }
             finally
             {
-                turn.Release();
+                joinLock.Release();
             }
         }
     }

@@ -7,10 +7,10 @@ namespace Orchestrator.Executable.Doctor;
 /// <param name="openDisk">throws <see cref="LogException"/> if the disk is unsafe to use</param>
 internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
 {
-    /// <summary>The total for all writes. A slower disk is reported as unresponsive.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    /// <summary>The timeout for all writes together. A slower disk is reported as unresponsive.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private Task<TimeSpan>? _measuring;
 
     public async Task<DiskFacts> ReadAsync(string directory, CancellationToken ct)
@@ -20,7 +20,7 @@ internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
         {
             var drive = new DriveInfo(directory);
             facts = facts with { FreeBytes = drive.AvailableFreeSpace, TotalBytes = drive.TotalSize };
-            return facts with { Flush = await Measuring(directory).WaitAsync(Limit, time, ct) };
+            return facts with { Flush = await Measuring(directory).WaitAsync(ProbeTimeout, time, ct) };
         }
         catch (Exception exception) when (exception is LogException or IOException or UnauthorizedAccessException)
         {
@@ -28,14 +28,14 @@ internal sealed class DiskProbe(Func<ILogDisk> openDisk, TimeProvider time)
         }
         catch (TimeoutException)
         {
-            return facts with { Error = $"the disk did not respond within {Limit.TotalSeconds:0} s" };
+            return facts with { Error = $"the disk did not respond within {ProbeTimeout.TotalSeconds:0} s" };
         }
     }
 
     /// <summary>Concurrent callers share one measurement, so that a hung disk blocks only one thread.</summary>
     private Task<TimeSpan> Measuring(string directory)
     {
-        lock (_gate)
+        lock (_lock)
             return _measuring = _measuring is { IsCompleted: false } ? _measuring : MeasureAsync(directory);
     }
 

@@ -10,7 +10,7 @@ namespace Orchestrator.Executable.Doctor;
 /// <summary>Compares the rules of ufw and firewalld with what this node needs.</summary>
 internal static class FirewallProbe
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromSeconds(20);
 
     /// <returns>empty if neither is active, or if the rules cannot be read</returns>
     public static async Task<ImmutableArray<FirewallFacts>> ReadAsync(
@@ -22,7 +22,7 @@ internal static class FirewallProbe
         try
         {
             using var shell = ChildProcess.Start(ChildProcess.Piped("/bin/sh", ["-c", ActiveFirewall.Script]));
-            var report = await shell.CaptureAsync("", Limit, time, ct);
+            var report = await shell.CaptureAsync("", ScriptTimeout, time, ct);
             return
             [
                 .. ActiveFirewall.Parse(report?.Output ?? "")

@@ -7,10 +7,10 @@ using Orchestrator.Raft.Log;
 
 namespace Orchestrator.Executable.Doctor;
 
-/// <summary>What may keep a daemon from running that does not answer, found out without it.</summary>
+/// <summary>Diagnoses why the daemon may not be running. Used when the daemon does not respond.</summary>
 internal static class OfflineDoctor
 {
-    /// <summary>By the settings that a daemon would have that is started here without flags.</summary>
+    /// <summary>Uses the settings of a daemon that is started on this host without flags.</summary>
     public static async Task<IReadOnlyList<FindingDto>> RunAsync()
     {
         try
@@ -28,7 +28,7 @@ internal static class OfflineDoctor
         }
     }
 
-    /// <param name="mayWrite">others than root see only how much room there is</param>
+    /// <param name="mayWrite">false unless the user is root; the result of the flush test is then omitted</param>
     internal static async Task<ImmutableArray<Finding>> FindAsync(string directory, bool mayWrite)
     {
         if (!Directory.Exists(directory))

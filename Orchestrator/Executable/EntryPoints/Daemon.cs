@@ -92,7 +92,7 @@ internal sealed partial class Daemon(HostContext context)
     private static void StartLoops(LoopGroup loops, LocalNode node, HostContext context, bool exportsTelemetry)
     {
         loops.Start("removal", node.LeaveWhenRemovedAsync);
-        loops.Start("role", node.KeepRoleAsync);
+        loops.Start("role", node.ReconcileRoleAsync);
         if (node.Status.IsLocked)
             loops.StartOnce("fence", node.FenceWhileLockedAsync);
         loops.Start("standalone containers",

@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary>The process of a <see cref="Helper"/>: as a task's supervisor, it has nothing of the daemon's.</summary>
+/// <summary>The entry point of the network <see cref="Helper"/>. It detaches from the daemon, like a shim.</summary>
 internal static class NetworkHelperProgram
 {
     /// <returns>the exit code</returns>
@@ -13,10 +13,10 @@ internal static class NetworkHelperProgram
     {
         ShimProcess.Detach();
 
-        // A supervisor ignores this one; the helper ends by it.
+        // Detach ignores SIGTERM, as a task's shim must. The helper has to exit on it.
         _ = LibC.signal(LibC.SIGTERM, LibC.SIG_DFL);
-        using var end = new CancellationTokenSource();
-        var trimming = IdleMemory.RunAsync(TimeProvider.System, IdleMemory.LightTraffic, end.Token);
+        using var stop = new CancellationTokenSource();
+        var trimming = IdleMemory.RunAsync(TimeProvider.System, IdleMemory.LightTraffic, stop.Token);
         try
         {
             await Helper.RunAsync(arguments, ShimProcess.Silence);
@@ -29,7 +29,7 @@ internal static class NetworkHelperProgram
         }
         finally
         {
-            await end.CancelAsync();
+            await stop.CancelAsync();
             await trimming.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

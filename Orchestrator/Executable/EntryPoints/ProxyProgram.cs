@@ -10,7 +10,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.Executable.EntryPoints;
 
-/// <summary>The process of a <see cref="ProxyServer"/>. It gives up root before it accepts a connection.</summary>
+/// <summary>The entry point of a <see cref="ProxyServer"/>. It drops root before it accepts a connection.</summary>
 internal static class ProxyProgram
 {
     /// <returns>the exit code</returns>
@@ -24,7 +24,7 @@ internal static class ProxyProgram
                 ShimProcess.Detach();
                 _ = LibC.signal(LibC.SIGTERM, LibC.SIG_DFL);
 
-                // The daemon is protected from the OOM killer. The proxy restarts sooner than a task would.
+                // Drop the daemon's inherited OOM protection: the proxy restarts faster than a task would.
                 await File.WriteAllTextAsync("/proc/self/oom_score_adj", "0");
             }
             await ServeAsync(options, TimeProvider.System);
@@ -86,7 +86,7 @@ internal static class ProxyProgram
         Environment.SetEnvironmentVariable("HOME", "/nonexistent");
     }
 
-    /// <returns>null if there is to be no log, or if the disk refuses it: requests matter more</returns>
+    /// <returns>null if the log is disabled or cannot be created; the proxy then serves requests without it</returns>
     private static AccessLogWriter? OpenAccessLog(ProxyOptions options, TimeProvider time)
     {
         if (options.AccessLogDirectory is not { Length: > 0 } directory)

@@ -26,12 +26,12 @@ public static class SampleWeb
             return 2;
         }
 
-        using var ending = new CancellationTokenSource();
+        using var stop = new CancellationTokenSource();
         using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, End);
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, End);
         try
         {
-            await ServeAsync(port, output, ending.Token);
+            await ServeAsync(port, output, stop.Token);
             return 0;
         }
         catch (SocketException e)
@@ -43,7 +43,7 @@ public static class SampleWeb
         void End(PosixSignalContext context)
         {
             context.Cancel = true;
-            ending.Cancel();
+            stop.Cancel();
         }
     }
 
@@ -83,15 +83,15 @@ public static class SampleWeb
             {
                 socket.NoDelay = true;
                 var buffer = new byte[MaxRequestBytes];
-                var held = 0;
+                var buffered = 0;
                 while (true)
                 {
                     idle.CancelAfter(IdleTimeout);
-                    var read = await socket.ReceiveAsync(buffer.AsMemory(held), idle.Token);
-                    held += read;
-                    if (read == 0 || !await RespondAsync(socket, buffer, held, idle.Token))
+                    var read = await socket.ReceiveAsync(buffer.AsMemory(buffered), idle.Token);
+                    buffered += read;
+                    if (read == 0 || !await RespondAsync(socket, buffer, buffered, idle.Token))
                         return;
-                    held = buffer.AsSpan(0, held).IndexOf("\r\n\r\n"u8) < 0 ? held : 0;
+                    buffered = buffer.AsSpan(0, buffered).IndexOf("\r\n\r\n"u8) < 0 ? buffered : 0;
                 }
             }
         }
@@ -106,20 +106,20 @@ public static class SampleWeb
     }
 
     /// <returns>whether the connection may be used again</returns>
-    private static async Task<bool> RespondAsync(Socket socket, byte[] buffer, int held, CancellationToken ct)
+    private static async Task<bool> RespondAsync(Socket socket, byte[] buffer, int buffered, CancellationToken ct)
     {
-        if (buffer.AsSpan(0, held).IndexOf("\r\n\r\n"u8) < 0)
-            return held < buffer.Length;
-        var request = Encoding.ASCII.GetString(buffer, 0, held);
+        if (buffer.AsSpan(0, buffered).IndexOf("\r\n\r\n"u8) < 0)
+            return buffered < buffer.Length;
+        var request = Encoding.ASCII.GetString(buffer, 0, buffered);
         var line = request[..request.IndexOf("\r\n", StringComparison.Ordinal)].Split(' ');
-        var keep = line is [_, _, "HTTP/1.1"]
+        var keepAlive = line is [_, _, "HTTP/1.1"]
             && !request.Contains("connection: close", StringComparison.OrdinalIgnoreCase)
             && line[0] is "GET" or "HEAD";
         var (status, body) = Page(line is [_, var path, ..] ? path : "");
         var head = $"HTTP/1.1 {status}\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: "
-            + $"{Encoding.UTF8.GetByteCount(body)}\r\nConnection: {(keep ? "keep-alive" : "close")}\r\n\r\n";
+            + $"{Encoding.UTF8.GetByteCount(body)}\r\nConnection: {(keepAlive ? "keep-alive" : "close")}\r\n\r\n";
         await socket.SendAsync(Encoding.UTF8.GetBytes(line[0] == "HEAD" ? head : head + body), ct);
-        return keep;
+        return keepAlive;
     }
 
     private static (string Status, string Body) Page(string path) => path.Split('?')[0] switch

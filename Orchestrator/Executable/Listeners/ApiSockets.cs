@@ -58,7 +58,7 @@ internal sealed class ApiSockets : IDisposable
         }
     }
 
-    /// <summary>A socket that a killed daemon left is in the way; one that somebody serves is a mistake.</summary>
+    /// <summary>Deletes the socket of a killed daemon. Fails if another daemon is listening on it.</summary>
     private static async Task ClearStaleSocketAsync(string path)
     {
         var directory = Path.GetDirectoryName(path)!;

@@ -14,8 +14,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Executable.Listeners;
 
-/// <summary>The API over TLS. It is a separate application, so remote clients cannot use up the socket's limits.
-/// </summary>
+/// <summary>The API over TLS. A separate application, so remote clients cannot exhaust the socket's limits.</summary>
 internal sealed partial class TlsApiServer(WebApplication? application) : IAsyncDisposable
 {
     /// <summary>For the handshake, and again for a request's headers.</summary>

@@ -10,16 +10,13 @@ using Orchestrator.Manager.Api.Webhooks;
 
 namespace Orchestrator.Executable.Listeners;
 
-/// <summary>
-/// Takes the calls of services' hooks. An application of its own: whoever reaches its address reaches nothing of the
-/// API.
-/// </summary>
+/// <summary>Serves deploy webhooks in a separate application, so the API is not exposed on their address.</summary>
 internal static partial class WebhookServer
 {
-    /// <summary>Each waits for a registry's answer at most.</summary>
+    /// <summary>A request waits for no more than a registry's response.</summary>
     private const long MaxConnections = 200;
 
-    private static readonly TimeSpan HeadLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(10);
 
     /// <returns>serves until it is disposed; null when no address is set</returns>
     /// <exception cref="OptionException">the address cannot be listened on</exception>
@@ -29,12 +26,12 @@ internal static partial class WebhookServer
         if (context.Options.HookAddress is not { } address)
             return null;
         var logger = context.Logging.For("Hosting.WebhookServer");
-        // The paths are secrets, and a web server writes those of requests that it does not understand.
+        // No logging: the paths are secrets, and the web server logs the paths of malformed requests.
         var application = WebServer.Create(NullLoggerFactory.Instance, new WebhookAuthenticator(api), kestrel =>
         {
             kestrel.Limits.MaxConcurrentConnections = MaxConnections;
-            kestrel.Limits.MaxRequestBodySize = DeployWebhookHandler.MostOfBody;
-            kestrel.Limits.RequestHeadersTimeout = HeadLimit;
+            kestrel.Limits.MaxRequestBodySize = DeployWebhookHandler.MaxCallBody;
+            kestrel.Limits.RequestHeadersTimeout = HeadersTimeout;
             kestrel.ListenForSecrets(address, certificate);
         });
         ApiApplication.MapHooks(application, api, logger);

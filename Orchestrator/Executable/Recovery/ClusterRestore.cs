@@ -15,8 +15,8 @@ namespace Orchestrator.Executable.Recovery;
 /// <summary>Prepares this host to become the only manager of a cluster restored from a backup.</summary>
 internal sealed class ClusterRestore
 {
-    /// <summary>For the whole upload, which blocks other membership commands on this host.</summary>
-    private static readonly TimeSpan ReadLimit = TimeSpan.FromMinutes(10);
+    /// <summary>The timeout for the whole upload, which blocks other membership commands on this host.</summary>
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromMinutes(10);
 
     private readonly BackupImage _image;
     private readonly StateSnapshot _state;
@@ -39,7 +39,7 @@ internal sealed class ClusterRestore
     public static async Task<ClusterRestore> ReadAsync(
         RestoreCommand command, Stream backup, HostContext context, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(ReadLimit, context.Time);
+        using var limit = new CancellationTokenSource(ReadTimeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
@@ -65,7 +65,7 @@ internal sealed class ClusterRestore
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            throw ApiException.Bad($"the backup was not received within {ReadLimit.TotalMinutes:0} minutes");
+            throw ApiException.Bad($"the backup was not received within {ReadTimeout.TotalMinutes:0} minutes");
         }
         catch (InvalidDataException exception)
         {
@@ -73,7 +73,7 @@ internal sealed class ClusterRestore
         }
     }
 
-    /// <param name="advertise">where other managers will reach this one; port 0 = not known yet</param>
+    /// <param name="advertise">the advertised address; port 0 if the port is not known yet</param>
     /// <exception cref="Raft.Log.LogException">the disk fails, or the directory is not empty</exception>
     public void CreateLog(string directory, IPEndPoint advertise, HostContext context)
     {

@@ -34,7 +34,7 @@ internal static class SoleManager
     public static IEnumerable<Node> FormerManagers(StateSnapshot state, NodeId manager) =>
         state.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager && node.Id != manager);
 
-    /// <summary>As many as fit into the transaction, beginning with those that have volumes.</summary>
+    /// <summary>The nodes to mark as not yet reported: as many as fit, those with volumes first.</summary>
     private static IEnumerable<Node> NodesToAwait(StateSnapshot state)
     {
         var bytes = 0;

@@ -32,7 +32,7 @@ internal sealed class BrowserGuard(RequestDelegate next, ApiContext api, DaemonO
     /// <summary>DNS rebinding needs a host name that the attacker controls.</summary>
     private bool IsKnownHost(HostString host) => IPAddress.TryParse(host.Host.Trim('[', ']'), out _)
         || IsName(host, "localhost") || IsName(host, api.Node.Engine.Hostname)
-        || (options.PageUrl is { } url && IsName(host, url.Host));
+        || (options.WebUiUrl is { } url && IsName(host, url.Host));
 
     private static bool IsName(HostString host, string name) =>
         host.Host.Equals(name, StringComparison.OrdinalIgnoreCase);
@@ -45,7 +45,7 @@ internal sealed class BrowserGuard(RequestDelegate next, ApiContext api, DaemonO
             return false;
         var isRequestHost = Uri.TryCreate($"{source.Scheme}://{host.Value}", UriKind.Absolute, out var own)
             && source.Authority.Equals(own.Authority, StringComparison.OrdinalIgnoreCase);
-        return isRequestHost || (options.PageUrl is { } url
+        return isRequestHost || (options.WebUiUrl is { } url
             && source.GetLeftPart(UriPartial.Authority) == url.GetLeftPart(UriPartial.Authority));
     }
 }

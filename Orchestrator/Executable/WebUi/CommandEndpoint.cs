@@ -58,16 +58,16 @@ internal sealed class CommandEndpoint(string socketPath, TimeProvider time)
     private async Task RunAsync(HttpContext http)
     {
         var request = await RequestBody.ReadAsync(http, WireJson.Default.CommandRequestDto);
-        if (request.Arguments.Any(word => word is null))
+        if (request.Arguments.Any(argument => argument is null))
             throw ApiException.Bad("Arguments: each argument must be a string");
         var output = Channel.CreateBounded<CommandOutputDto>(
             new BoundedChannelOptions(MaxBufferedChunks) { FullMode = BoundedChannelFullMode.DropOldest });
         var connection = new CommandConnection(
             socketPath, WebUiAuthenticator.BearerToken(http), AuditRecorder.ClientOf(http));
-        var space = NamespacePrefix.Selected(http);
+        var ns = NamespacePrefix.Selected(http);
         var context = ContextOf(connection, FilesOf(request), output.Writer) with
         {
-            Variable = name => name == GlobalOptions.NamespaceVariable ? space : null,
+            Variable = name => name == GlobalOptions.NamespaceVariable ? ns : null,
         };
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var command = ExecuteAsync([.. request.Arguments], context, output.Writer, stop.Token);

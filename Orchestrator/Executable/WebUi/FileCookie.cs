@@ -15,7 +15,7 @@ internal static class FileCookie
 {
     private const string Name = "swarmnet-page";
 
-    /// <summary>Takes the place of a token's id in a user's cookie, followed by the expiry in Unix seconds.</summary>
+    /// <summary>Replaces the token ID in a user's cookie, and is followed by the expiry in Unix seconds.</summary>
     private const string UserPrefix = "until-";
 
     public static void Set(HttpContext http, PageToken token, string basePath) =>

@@ -6,7 +6,7 @@ namespace Orchestrator.Executable.WebUi;
 internal sealed class LineBufferedWriter(Action<string> emit) : TextWriter
 {
     private readonly StringBuilder _text = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     public override Encoding Encoding => Encoding.UTF8;
 
@@ -18,7 +18,7 @@ internal sealed class LineBufferedWriter(Action<string> emit) : TextWriter
 
     public override void Write(ReadOnlySpan<char> buffer)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _text.Append(buffer);
             if (buffer.Contains('\n'))
@@ -28,7 +28,7 @@ internal sealed class LineBufferedWriter(Action<string> emit) : TextWriter
 
     public override void Flush()
     {
-        lock (_gate)
+        lock (_lock)
             Emit();
     }
 

@@ -27,10 +27,10 @@ internal sealed class SessionEndpoint(ApiContext api, string basePath)
             if (api.Manager?.Store.Current.Access is { } settings)
                 FileCookie.Set(http, settings, user.ExpiresAt, basePath);
             (session.User, session.ExpiresAt) = (user.Name, user.ExpiresAt);
-            session.Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(one => one.ToString())];
+            session.Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(p => p.ToString())];
             session.ClusterPermissions =
-                [.. PermissionCatalog.All.Where(one => caller.Has(one, Namespaces.All)).Select(one => one.ToString())];
-            session.LooksOnly = PermissionCatalog.All.All(one => one.Verb == Verb.Read || !caller.Has(one));
+                [.. PermissionCatalog.All.Where(p => caller.Has(p, Namespaces.All)).Select(p => p.ToString())];
+            session.LooksOnly = PermissionCatalog.All.All(p => p.Verb == Verb.Read || !caller.Has(p));
         }
         else
         {

@@ -29,9 +29,9 @@ internal sealed partial class WebUiServer : IAsyncDisposable
     public static async Task<WebUiServer> StartAsync(HostContext context, ApiContext api, WebCertificate certificate)
     {
         var options = context.Options;
-        if (!options.ServesPage)
+        if (!options.ServesWebUi)
             return new WebUiServer(null);
-        var address = options.PageAddress ?? new IPEndPoint(IPAddress.Loopback, Defaults.PagePort);
+        var address = options.WebUiAddress ?? new IPEndPoint(IPAddress.Loopback, Defaults.PagePort);
         var application = Create(context, api, kestrel =>
         {
             WebServer.Limit(kestrel.Limits);
@@ -42,12 +42,12 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         {
             await application.StartAsync($"--ui-addr: cannot serve the web UI on {address}");
         }
-        catch (OptionException exception) when (options.PageAddress is null)
+        catch (OptionException exception) when (options.WebUiAddress is null)
         {
             LogNotServed(logger, exception.Message);
             return new WebUiServer(null);
         }
-        var served = options.PageUrl?.AbsoluteUri ?? WebServer.AddressOf(application, api.Node.Engine.Hostname);
+        var served = options.WebUiUrl?.AbsoluteUri ?? WebServer.AddressOf(application, api.Node.Engine.Hostname);
         api.Page = new WebUiListener(served, () =>
             IPAddress.IsLoopback(address.Address) || options.TlsCertificate is not null
                 ? null : certificate.Fingerprint);
@@ -58,7 +58,7 @@ internal sealed partial class WebUiServer : IAsyncDisposable
     /// <summary>Builds the pipeline and the routes without starting to listen.</summary>
     public static WebApplication Create(HostContext context, ApiContext api, Action<KestrelServerOptions> listen)
     {
-        var basePath = context.Options.PageUrl?.AbsolutePath ?? "/";
+        var basePath = context.Options.WebUiUrl?.AbsolutePath ?? "/";
         var files = new FileEndpoints(new WebUiFiles(basePath));
         var application = WebServer.Create(context.Logging, new WebUiAuthenticator(api, files), listen);
         application.Use(next => new BrowserGuard(next, api, context.Options).InvokeAsync);

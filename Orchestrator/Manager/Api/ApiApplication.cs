@@ -149,6 +149,6 @@ public static class ApiApplication
         handler.Map(app);
     }
 
-    /// <summary>For a wrong method too, as Docker does.</summary>
+    /// <summary>Also the response to a wrong method, as in Docker.</summary>
     public static Task NotFoundAsync(HttpContext http) => throw ApiException.Missing("page not found");
 }

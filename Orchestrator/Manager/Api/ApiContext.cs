@@ -22,7 +22,7 @@ public sealed class ApiContext : IDisposable
     private volatile ManagerContext? _manager;
 
     /// <summary>Cancelled when the manager is replaced or removed.</summary>
-    private volatile CancellationTokenSource _managing = new();
+    private volatile CancellationTokenSource _managerLifetime = new();
 
     public ApiContext(ILocalNode node, RegistryClient registries)
     {
@@ -43,12 +43,12 @@ public sealed class ApiContext : IDisposable
         get => _manager;
         set
         {
-            var (before, managing) = (_manager, _managing);
+            var (before, lifetime) = (_manager, _managerLifetime);
             _manager = value;
             if (before?.Store == value?.Store)
                 return;
-            _managing = new CancellationTokenSource();
-            managing.CancelSoon(); // the setter must not wait for clients
+            _managerLifetime = new CancellationTokenSource();
+            lifetime.CancelSoon(); // the setter must not wait for clients
         }
     }
 
@@ -85,7 +85,7 @@ public sealed class ApiContext : IDisposable
     internal TrafficCache Traffic { get; } = new();
 
     /// <summary>Ends streaming responses, which would otherwise delay shutdown.</summary>
-    public void EndStreams() => _managing.CancelSoon();
+    public void EndStreams() => _managerLifetime.CancelSoon();
 
     public void Dispose()
     {
@@ -93,7 +93,7 @@ public sealed class ApiContext : IDisposable
         Engines.Dispose();
         Placing.Dispose();
         Traffic.Dispose();
-        _managing.Dispose();
+        _managerLifetime.Dispose();
     }
 
     /// <summary>The manager on behalf of the request's caller; null unless this node is an active manager.</summary>
@@ -121,14 +121,14 @@ public sealed class ApiContext : IDisposable
     /// <exception cref="ApiException">this node is not an active manager</exception>
     internal async Task WhileManagerAsync(HttpContext http, Func<ManagerContext, CancellationToken, Task> answer)
     {
-        var managing = _managing; // read first: the token may be older than the manager, but never newer
+        var lifetime = _managerLifetime; // read first: the token may be older than the manager, but never newer
         var manager = RequireManager(http);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, managing.Token);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, lifetime.Token);
         try
         {
             await answer(manager, stop.Token);
         }
-        catch (OperationCanceledException) when (managing.IsCancellationRequested)
+        catch (OperationCanceledException) when (lifetime.IsCancellationRequested)
         {
             http.Abort();
         }

@@ -18,7 +18,7 @@ public interface ILocalNode
     /// <summary>Path of the socket of this host's Docker engine; null on a host without one.</summary>
     string? EngineSocket { get; }
 
-    /// <summary>A network of the cluster as this node knows it, also on a worker; null if it does not.</summary>
+    /// <summary>This node's view of a cluster network, also on a worker; null if unknown.</summary>
     RoutedNetwork? FindNetwork(NetworkId id);
 
     /// <summary>For a node without the cluster state; null if a manager is needed and none responds.</summary>
@@ -36,10 +36,10 @@ public interface ILocalNode
     Task JoinAsync(JoinCommand command, CancellationToken ct);
 
     /// <summary>Starts a manager that autolock has locked.</summary>
-    /// <exception cref="ApiException">it is not locked, or the key is wrong</exception>
+    /// <exception cref="ApiException">the manager is not locked, or the key is wrong</exception>
     Task UnlockAsync(byte[] key, CancellationToken ct);
 
-    /// <summary>Returns when this manager's disk uses the unlock key of its current state, or none.</summary>
+    /// <summary>Returns once this manager's disk uses the current unlock key, or no key if there is none.</summary>
     /// <exception cref="ApiException">the disk cannot be written</exception>
     Task ApplyUnlockKeyAsync(CancellationToken ct);
 
@@ -54,7 +54,7 @@ public interface ILocalNode
     /// <summary>The resource usage of local running tasks. Tasks that cannot be read in time are omitted.</summary>
     Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct);
 
-    /// <summary>The counters of this node's proxies; null if there is none, or if it does not respond soon.</summary>
+    /// <summary>The counters of this node's proxies; null without a proxy, or on timeout.</summary>
     Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct);
 
     /// <summary>Collects the facts for a diagnosis.</summary>

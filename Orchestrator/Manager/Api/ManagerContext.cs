@@ -78,8 +78,8 @@ public sealed record ManagerContext(
             || PermissionCatalog.Find(permission.ToString()) is null,
     };
 
-    /// <param name="condition">gets the whole state</param>
-    /// <returns>false if the condition has not held within the limit</returns>
+    /// <param name="condition">receives the state of all namespaces</param>
+    /// <returns>false on timeout</returns>
     internal async Task<bool> WaitUntilAsync(Func<StateSnapshot, bool> condition, TimeSpan limit, CancellationToken ct)
     {
         if (condition(Store.Current))
@@ -94,13 +94,13 @@ public sealed record ManagerContext(
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            // The caller reports what it has waited for.
+            // The caller reports the timeout.
         }
         return false;
     }
 
     /// <exception cref="ApiException">the caller lacks the permission in the request's namespace</exception>
-    /// <param name="reason">names what needs the permission</param>
+    /// <param name="reason">why the permission is needed</param>
     internal void Require(Permission permission, string reason)
     {
         if (!Caller.Has(permission))

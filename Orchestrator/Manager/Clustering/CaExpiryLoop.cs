@@ -5,17 +5,16 @@ using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Starts a CA rotation before the cluster's CA expires, while this manager leads.</summary>
+/// <summary>Starts a CA rotation before the cluster's CA expires. Runs on the leader.</summary>
 internal sealed partial class CaExpiryLoop(
     StateStore store, IProposer proposer, TimeProvider time, IdSource ids, ILogger logger)
 {
     private static readonly TimeSpan Period = TimeSpan.FromMinutes(10);
 
-    /// <summary>Until cancelled.</summary>
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("rotation of the expiring CA", store, time, logger).RunAsync(CheckAsync, ct);
 
-    /// <summary>A node that cannot follow is no obstacle here: the rotation waits for it, and names it.</summary>
+    /// <summary>A node that cannot rotate does not block the start: the rotation waits for it and reports it.</summary>
     public async Task<NextStep> CheckAsync(CancellationToken ct)
     {
         var now = time.GetUtcNow();

@@ -81,7 +81,7 @@ internal sealed partial class GroupAdmission(
                 + $"node {joining.Node}");
         CheckRole(joining.Node);
         if (request.Format < store.Current.Level)
-            throw new RefusedException(409, TooOld(status));
+            throw new RefusedException(409, TooOldMessage(status));
         // Voters may have swapped addresses. The dial-back verifies which node has the address now.
         if (known is not { Votes: true }
             && AtSameAddress(joining, members).FirstOrDefault(other => other.Votes) is { } taken)
@@ -92,7 +92,7 @@ internal sealed partial class GroupAdmission(
     }
 
     /// <summary>An older member would stop at the first log entry that it cannot read.</summary>
-    private string TooOld(MemberStatus status)
+    private string TooOldMessage(MemberStatus status)
     {
         var leader = status.Membership.Find(status.Self)?.Node ?? "";
         var version = store.Current.Node(new NodeId(leader))?.Description.DaemonVersion ?? "";

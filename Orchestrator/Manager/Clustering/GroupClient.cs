@@ -16,7 +16,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
     /// <summary>Timeout for one manager. The leader may need four seconds to detect a failed dial-back.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(6);
 
-    private static readonly Backoff Pause = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2));
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(2));
 
     public Chance Chance { private get; init; } = new();
 
@@ -56,11 +56,11 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         {
             for (var round = 1; ; round++)
             {
-                var answer = await RoundAsync(request, managers, either.Token);
-                if (answer.Group is { } group)
+                var reply = await RoundAsync(request, managers, either.Token);
+                if (reply.Group is { } group)
                     return group;
-                problem = answer.Problem;
-                await Task.Delay(Pause.Delay(round, Chance.Next()), time, either.Token);
+                problem = reply.Problem;
+                await Task.Delay(RetryBackoff.Delay(round, Chance.Next()), time, either.Token);
             }
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
@@ -70,11 +70,11 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         }
     }
 
-    private async Task<Answer> RoundAsync(Func<HttpRequestMessage> request, string[] managers, CancellationToken ct)
+    private async Task<Reply> RoundAsync(Func<HttpRequestMessage> request, string[] managers, CancellationToken ct)
     {
         var waiting = new Stack<string>(managers.Reverse());
         var contacted = new HashSet<string>(StringComparer.Ordinal);
-        var last = new Answer(null, "no manager responded", "");
+        var last = new Reply(null, "no manager responded", "");
         while (contacted.Count < MaxContacted && waiting.TryPop(out var manager))
         {
             if (!contacted.Add(manager))
@@ -88,7 +88,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         return last;
     }
 
-    private async Task<Answer> TryOneAsync(HttpRequestMessage request, string manager, CancellationToken ct)
+    private async Task<Reply> TryOneAsync(HttpRequestMessage request, string manager, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(CallTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
@@ -107,12 +107,12 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return new Answer(
+            return new Reply(
                 null, $"the manager at {manager} did not respond within {CallTimeout.TotalSeconds:0} s", "");
         }
         catch (Exception e) when (e is HttpRequestException or IOException or FormatException or InvalidDataException)
         {
-            return new Answer(null, PeerException.In(e)?.Message ?? $"the manager at {manager}: {e.Message}", "");
+            return new Reply(null, PeerException.In(e)?.Message ?? $"the manager at {manager}: {e.Message}", "");
         }
         finally
         {
@@ -120,17 +120,17 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
         }
     }
 
-    private static async Task<Answer> ReadAsync(HttpResponseMessage response, string manager, CancellationToken ct)
+    private static async Task<Reply> ReadAsync(HttpResponseMessage response, string manager, CancellationToken ct)
     {
         if (response.IsSuccessStatusCode)
-            return new Answer(
+            return new Reply(
                 RecordSerializer.Deserialize<RaftGroup>(await response.Content.ReadAsByteArrayAsync(ct)), "", "");
         var reason = (await response.Content.ReadAsStringAsync(ct)).Trim();
         var problem = $"the manager at {manager} refused the request: "
             + (reason.Length > 0 ? reason : $"status {(int)response.StatusCode}");
         return response.StatusCode switch
         {
-            HttpStatusCode.ServiceUnavailable => new Answer(null, problem,
+            HttpStatusCode.ServiceUnavailable => new Reply(null, problem,
                 response.Headers.TryGetValues(ClusterPaths.LeaderHeader, out var leader) ? leader.First() : ""),
             HttpStatusCode.Gone => throw new GroupException(GroupFailure.Removed, problem),
             _ => throw new GroupException(GroupFailure.Refused, problem),
@@ -139,5 +139,5 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
 
     /// <param name="Group">null if this manager failed; another one may succeed</param>
     /// <param name="Leader">the leader hint; empty if there is none</param>
-    private readonly record struct Answer(RaftGroup? Group, string Problem, string Leader);
+    private readonly record struct Reply(RaftGroup? Group, string Problem, string Leader);
 }

@@ -16,7 +16,7 @@ internal static class GroupEndpoints
     /// <summary>Distinguishes this daemon from one on a cloned host, which has the same certificate.</summary>
     public static string ProcessToken { get; } = IdSource.Secure.Next();
 
-    /// <param name="routes">of the cluster's port only</param>
+    /// <param name="routes">must be served only on the cluster port</param>
     /// <param name="admission">returns null while this host is not a Raft member</param>
     public static void Map(IEndpointRouteBuilder routes, Func<GroupAdmission?> admission)
     {

@@ -22,7 +22,7 @@ internal sealed partial class GroupEntry(
 
     private readonly string _address = address.ToString();
     private readonly MembershipChanges _changes = new(node);
-    private readonly Chance _chance = new();
+    private readonly Chance _random = new();
     private string _problem = "";
 
     private enum Outcome
@@ -67,7 +67,7 @@ internal sealed partial class GroupEntry(
             }
             failures = IsSettled(node.Status) ? 0 : failures + 1;
             if (failures > 0 && Outcome.Ended == await UntilAsync(
-                status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _chance.Next()), ct))
+                status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct))
                 return false;
         }
     }

@@ -45,6 +45,6 @@ public sealed record GroupStatus
 /// <param name="Problem">why the member is unreachable; empty when nothing is wrong</param>
 public sealed record GroupMember(NodeId Node, string Address, bool Votes, bool IsReachable, string Problem)
 {
-    /// <summary>The highest log format that it reads, see <see cref="Control.Store.Formats"/>; 0: unknown.</summary>
+    /// <summary>The highest log format the member reads (<see cref="Control.Store.Formats"/>); 0 if unknown.</summary>
     public int Format { get; init; }
 }

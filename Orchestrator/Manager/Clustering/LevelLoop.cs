@@ -6,28 +6,28 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Manager.Clustering;
 
-/// <summary>Raises the cluster's level once all managers are upgraded. Runs for one leadership term.</summary>
+/// <summary>Raises the cluster's level (its log format) once all managers are upgraded. Runs for one term.</summary>
 /// <param name="node">is the leader while the loop runs</param>
-/// <param name="proposer">fenced by that leadership; accepts every format</param>
-/// <param name="rise">creates the transaction that migrates a state to a level</param>
+/// <param name="proposer">valid only during that term; accepts every format</param>
+/// <param name="migrate">creates the transaction that migrates a state to a level</param>
 internal sealed partial class LevelLoop(
-    RaftNode node, StateStore store, IProposer proposer, Func<StateSnapshot, int, Transaction> rise, ILogger logger)
+    RaftNode node, StateStore store, IProposer proposer, Func<StateSnapshot, int, Transaction> migrate, ILogger logger)
 {
     /// <summary>The polling interval: connection changes raise no event.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Runs until cancelled, which happens when leadership is lost.</summary>
     public Task RunAsync(CancellationToken ct) =>
-        new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RiseAsync, ct);
+        new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RaiseAsync, ct);
 
-    private async Task<NextStep> RiseAsync(CancellationToken ct)
+    private async Task<NextStep> RaiseAsync(CancellationToken ct)
     {
         var state = store.Current;
         if (state.Level >= node.Status.Format)
             return new(); // this version supports no higher level
         if (LevelDecision.Next(node.Status, state) is not { } level)
             return new(Period);
-        if (!(await proposer.ProposeAsync(rise(state, level), ct)).Accepted)
+        if (!(await proposer.ProposeAsync(migrate(state, level), ct)).Accepted)
             return NextStep.Retry;
         LogRisen(level);
         return new(Period);
@@ -50,10 +50,10 @@ internal static class LevelDecision
     public static int? Next(MemberStatus status, StateSnapshot state)
     {
         // Until the leader's node exists, the cluster's first transaction is pending, and it assumes the current state.
-        var isMade = status.Membership.Find(status.Self) is { } self && state.Node(new NodeId(self.Node)) is not null;
-        var known = status.Membership.Members.Where(member => member.Id != status.Self)
+        var exists = status.Membership.Find(status.Self) is { } self && state.Node(new NodeId(self.Node)) is not null;
+        var supported = status.Membership.Members.Where(member => member.Id != status.Self)
             .Select(member => FormatOf(member, status)).Append(status.Format).Min();
-        return isMade && known > state.Level ? known : null;
+        return exists && supported > state.Level ? supported : null;
     }
 
     private static int FormatOf(Member member, MemberStatus status) =>

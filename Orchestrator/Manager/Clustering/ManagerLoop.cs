@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Clustering;
 
 /// <summary>Reconciles the Raft membership with the nodes' desired roles. Runs for one leadership term.</summary>
 /// <param name="node">is the leader while the loop runs</param>
-/// <param name="proposer">fenced by that leadership</param>
+/// <param name="proposer">valid only during that term</param>
 internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProposer proposer, ILogger logger)
 {
     /// <summary>The polling interval: connection changes and learner progress raise no event.</summary>
@@ -19,7 +19,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     private static readonly NextStep Idle = new(TimeSpan.FromSeconds(2), new TableSet(Table.Nodes).IsAffectedBy);
 
     /// <summary>A second member needs a node with the manager role first.</summary>
-    private static readonly NextStep Alone = Idle with { After = TimeSpan.FromSeconds(30) };
+    private static readonly NextStep SingleManager = Idle with { After = TimeSpan.FromSeconds(30) };
 
     private readonly MembershipChanges _changes = new(node);
 
@@ -36,12 +36,12 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
         var view = ManagerView.Of(node.Status, store.Current.Nodes);
         try
         {
-            await DoAsync(ManagerDecider.Next(view), ct);
+            await ApplyAsync(ManagerDecider.Next(view), ct);
             if (!await WriteAddressesAsync(view, ct))
                 return NextStep.Retry;
             if (!view.IsSettled())
                 return new(Period);
-            return view.Membership.Members is [_] ? Alone : Idle;
+            return view.Membership.Members is [_] ? SingleManager : Idle;
         }
         catch (MembershipException e)
         {
@@ -50,7 +50,7 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
         }
     }
 
-    private async Task DoAsync(ManagerStep? step, CancellationToken ct)
+    private async Task ApplyAsync(ManagerStep? step, CancellationToken ct)
     {
         var waiting = (step as ManagerStep.Wait)?.Why ?? "";
         if (waiting.Length > 0 && waiting != _waiting)

@@ -6,14 +6,14 @@ namespace Orchestrator.Manager.Events;
 /// <summary>Converts stored events to the format that API clients and webhooks receive.</summary>
 internal static class EventMapper
 {
-    /// <summary>The type of what is about no object of the cluster.</summary>
+    /// <summary>The type of events that concern no cluster object.</summary>
     public const string Daemon = "daemon";
 
-    public static EventDto Write(ClusterEvent one) => Write(
-        one.Type, one.Action, one.At, new EventActorDto { Id = one.Subject, Attributes = one.Attributes },
-        one.Place.ToString());
+    public static EventDto Write(ClusterEvent evt) => Write(
+        evt.Type, evt.Action, evt.At, new EventActorDto { Id = evt.Subject, Attributes = evt.Attributes },
+        evt.Place.ToString());
 
-    /// <summary>Says that nothing is known of what happened until then.</summary>
+    /// <summary>An event that reports that the history before this time is no longer retained.</summary>
     public static EventDto Gap(DateTimeOffset from) => Write(Daemon, "history", from, new EventActorDto
     {
         Id = "swarmnet",

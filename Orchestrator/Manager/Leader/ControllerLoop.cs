@@ -22,18 +22,18 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
     private const int MaxRequests = 10_000;
 
     private readonly Channel<string> _requests = Channel.CreateBounded<string>(MaxRequests);
-    private readonly ControllerAgenda _agenda = new(controller, context.Chance);
+    private readonly ControllerQueue _agenda = new(controller, context.Chance);
     private readonly SteadyClock _clock = new(context.Time);
     private readonly KeyValuePair<string, object?> _label = Instruments.Label("controller", controller.Name);
     private Task? _requested;
 
-    /// <summary>See <see cref="IController.Request"/>. From any thread; dropped if too many are waiting.</summary>
+    /// <summary>See <see cref="IController.Request"/>. Thread-safe; drops the request if the queue is full.</summary>
     public void Request(string key) => _requests.Writer.TryWrite(key);
 
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop(controller.Name, context.Store, context.Time, logger).RunAsync(StepAsync, ct);
 
-    /// <summary>Never fails as a whole: the agenda needs every change, and has a backoff for each key.</summary>
+    /// <summary>Never retried as a whole: the agenda (work queue) needs every change, and backs off per key.</summary>
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
         if (_requested is { IsCompleted: true })
@@ -59,12 +59,12 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
         var due = _agenda.TakeDue(_clock.Now);
         foreach (var key in due)
         {
-            var known = new ReconcileContext(context.Store.Current, context.Time.GetUtcNow(), context.Ids)
+            var reconcile = new ReconcileContext(context.Store.Current, context.Time.GetUtcNow(), context.Ids)
             {
                 Usage = context.Usage(),
             };
             var begin = context.Time.GetTimestamp();
-            var parts = _agenda.Decide(known, key, _clock.Now);
+            var parts = _agenda.Decide(reconcile, key, _clock.Now);
             ControllerInstruments.Decisions.Record(context.Time.GetElapsedTime(begin).TotalSeconds, _label);
             foreach (var part in parts)
                 proposals.Add(ProposeAsync(key, part, ct));

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader;
 
-/// <summary>Waits and retries for one of the leader's loops. A change during a step is reported after it.</summary>
+/// <summary>Runs a leader loop's steps, with waits and retries. A change during a step is reported after it.</summary>
 internal sealed partial class WatchLoop(string name, StateStore store, TimeProvider time, ILogger logger)
 {
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(10), Jitter: 0);
@@ -18,8 +18,8 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
     /// <exception cref="ProposalException">the Raft log has shut down</exception>
     public async Task RunAsync(Func<CancellationToken, Task<NextStep>> step, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        await using var watch = _watch = store.WatchAsync(after: 0, life.Token).GetAsyncEnumerator(life.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        await using var watch = _watch = store.WatchAsync(after: 0, lifetime.Token).GetAsyncEnumerator(lifetime.Token);
         try
         {
             for (var failures = 0; ;)
@@ -28,7 +28,7 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
                 var next = NextStep.Retry;
                 try
                 {
-                    next = await step(life.Token);
+                    next = await step(lifetime.Token);
                 }
                 catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
                 {
@@ -41,8 +41,8 @@ internal sealed partial class WatchLoop(string name, StateStore store, TimeProvi
         }
         finally
         {
-            // An enumerator must not be disposed during a move. This also cancels the work that steps have started.
-            await life.CancelAsync();
+            // An enumerator must not be disposed during MoveNextAsync. This also cancels work that steps started.
+            await lifetime.CancelAsync();
             await (_changed ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

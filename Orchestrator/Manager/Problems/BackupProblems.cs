@@ -3,13 +3,13 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Failed, overdue and doubtful backups, failed restores, and damaged repositories. Pure.</summary>
+/// <summary>Finds failed, overdue and incomplete backups, failed restores, and damaged repositories. Pure.</summary>
 internal static class BackupProblems
 {
     public const string Check = "backups";
 
     /// <summary>How long a failed restore that has changed nothing remains a problem.</summary>
-    private static readonly TimeSpan RestoreMemory = TimeSpan.FromDays(1);
+    private static readonly TimeSpan RestoreReportPeriod = TimeSpan.FromDays(1);
 
     public static IEnumerable<Problem> Of(StateSnapshot state, DateTimeOffset now)
     {
@@ -19,16 +19,16 @@ internal static class BackupProblems
         return OfPolicies(catalog, now).Concat(others.OfType<Problem>());
     }
 
-    /// <param name="runs">of one volume, oldest first</param>
+    /// <param name="runs">the runs of one volume, oldest first</param>
     private static Problem? OfRestore(BackupRun[] runs, DateTimeOffset now)
     {
-        // One that fails in its preparation was only refused.
+        // A restore that fails during its preparation was only rejected, so it does not count.
         var unresolved = runs.Reverse()
             .TakeWhile(run => run.Phase != BackupPhase.Succeeded || !(run.IsRestore || run.AcceptsData))
             .Where(run => run is { IsFirst: true, FailedIn: > BackupPhase.Preparing }).ToList();
         var partial = unresolved.Find(run => run is { FailedIn: BackupPhase.Importing, LoadsNewCopy: false });
         var failed = partial ?? unresolved.Find(
-            run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreMemory);
+            run => !run.IsCancelled && now - run.PhaseStartedAt < RestoreReportPeriod);
         if (failed is null)
             return null;
         var arguments = BackupCatalog.Arguments(failed.Namespace, failed.Volume);
@@ -82,14 +82,14 @@ internal static class BackupProblems
     {
         var backup = $"the backup of {BackupCatalog.Describe(policy.Namespace, status.Volume)}";
         var command = $"swarmnet volume backup {BackupCatalog.Arguments(policy.Namespace, status.Volume)}";
-        var what = (status.Overdue, status.Error) switch
+        var condition = (status.Overdue, status.Error) switch
         {
             (true, null) => "is overdue",
             (true, { } error) => $"is overdue, and failed: {error}",
             (false, { } error) => $"failed: {error}",
             _ => null,
         };
-        if (what is null)
+        if (condition is null)
             return status.Warning is { } warning
                 ? new(Severity.Warn, Check, $"{backup} had a warning: {warning}", "the newest snapshot may lack data",
                     $"see {command} --show")
@@ -97,7 +97,7 @@ internal static class BackupProblems
         var last = status.LastBackup is { } time
             ? FormattableString.Invariant($"the last good backup is from {time.UtcDateTime:u}")
             : "there is no good backup";
-        return new(status.Overdue ? Severity.Error : Severity.Warn, Check, $"{backup} {what}", last,
+        return new(status.Overdue ? Severity.Error : Severity.Warn, Check, $"{backup} {condition}", last,
             $"see {command} --show, fix the cause, and run {command}");
     }
 }

@@ -3,8 +3,7 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>The one list of problems, for events, <c>doctor</c>, <c>explain</c>, the web UI and the metrics. Pure.
-/// </summary>
+/// <summary>Lists all problems, for events, <c>doctor</c>, <c>explain</c>, the web UI and metrics. Pure.</summary>
 internal static class ClusterProblems
 {
     /// <returns>critical ones first</returns>

@@ -3,7 +3,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>The CA, and the last credentials of users, that are about to expire or just expired. Pure.</summary>
+/// <summary>Reports the expiry of the CA, and of each user's longest-lived credential. Pure.</summary>
 internal static class CredentialProblems
 {
     private static readonly TimeSpan MaxNotice = TimeSpan.FromDays(14);

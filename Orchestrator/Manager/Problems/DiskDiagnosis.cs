@@ -5,7 +5,7 @@ internal static class DiskDiagnosis
 {
     private const string Remedy = "free disk space on the node (swarmnet image prune, docker system df), or ";
 
-    /// <returns>null without a reason</returns>
+    /// <returns>null if the reason is null or empty</returns>
     public static Finding? Full(string node, string? reason) => string.IsNullOrEmpty(reason)
         ? null
         : new(Severity.Error, "disk", $"the disk of {node} is full: {reason}",

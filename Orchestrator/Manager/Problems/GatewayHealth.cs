@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Whether the gateway's nodes accept requests. Each kind of route examines the nodes once. Pure.</summary>
+/// <summary>Checks whether the gateway's nodes accept requests. Results are cached per kind of route. Pure.</summary>
 internal sealed class GatewayHealth
 {
     private const string Remedy = "fix the cause on the node, or move the gateway to other nodes or ports "
@@ -13,7 +13,7 @@ internal sealed class GatewayHealth
 
     private readonly StateSnapshot _state;
     private readonly Node[] _nodes;
-    private readonly Dictionary<RouteNeeds, RouteProblem?> _known = [];
+    private readonly Dictionary<RouteNeeds, RouteProblem?> _cache = [];
 
     public GatewayHealth(StateSnapshot state)
     {
@@ -42,8 +42,8 @@ internal sealed class GatewayHealth
 
     private RouteProblem? Of(RouteNeeds needs)
     {
-        if (!_known.TryGetValue(needs, out var problem))
-            _known[needs] = problem = Examine(needs);
+        if (!_cache.TryGetValue(needs, out var problem))
+            _cache[needs] = problem = Examine(needs);
         return problem;
     }
 
@@ -72,11 +72,11 @@ internal sealed class GatewayHealth
             return new(node, "the version of swarmnet there does not support the gateway's ports and constraints");
         if (needs.ExcludesOlderNodes && !node.Description.Abilities.HasFlag(RouteOptions.Ability))
             return new(node, "the version of swarmnet there cannot enforce the route's options, and responds with 403");
-        var own = HolderOf(node, Placement.PortOf(needs.IsHttps));
-        var redirecting = needs.IsHttps ? HolderOf(node, Placement.HttpPort) : null;
-        string[] holders = [.. new[] { redirecting, own }.OfType<string>()];
-        if (holders.Length > 0)
-            return new(node, $"its ports are taken: {string.Join(", ", holders)}", MayServe: own is null);
+        var own = PortUserOf(node, Placement.PortOf(needs.IsHttps));
+        var redirecting = needs.IsHttps ? PortUserOf(node, Placement.HttpPort) : null;
+        string[] conflicts = [.. new[] { redirecting, own }.OfType<string>()];
+        if (conflicts.Length > 0)
+            return new(node, $"its ports are taken: {string.Join(", ", conflicts)}", MayServe: own is null);
         if (node.Description.Networking!.ProxyError is not { Length: > 0 } error)
             return null;
 
@@ -85,7 +85,7 @@ internal sealed class GatewayHealth
         return new(node, _state.Scope is null ? error : Hidden, MayServe: true);
     }
 
-    private string? HolderOf(Node node, uint port) => GatewayNodes.IsPublished(_state, node, port)
+    private string? PortUserOf(Node node, uint port) => GatewayNodes.IsPublished(_state, node, port)
         ? $"tcp/{port} by a task or container"
         : node.Description.Networking!.TakenPorts
             .FirstOrDefault(taken => taken.StartsWith($"tcp/{port} ", StringComparison.Ordinal));

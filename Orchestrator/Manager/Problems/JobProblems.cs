@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Problems;
 /// <summary>A job that has failed, or whose runs do not finish. Pure.</summary>
 internal static class JobProblems
 {
-    /// <summary>An update of the job also replaces a run, so one proves nothing.</summary>
+    /// <summary>An update of the job also replaces a run, so a single replaced run is not a problem.</summary>
     private const int ReplacedRuns = 2;
 
     /// <summary>A run that blocks later ones hangs if it takes this many times as long as earlier runs.</summary>
@@ -28,7 +28,7 @@ internal static class JobProblems
             : null;
     }
 
-    /// <summary>A job whose other tasks run may be waiting for its share of the cluster.</summary>
+    /// <summary>Not reported while another task of the job runs: the job may just be waiting for capacity.</summary>
     private static Finding? OfWaiting(StateSnapshot state, Service service, JobStatus job, DateTimeOffset now)
     {
         if (job.Newest is not { IsOpen: true } run)
@@ -54,7 +54,7 @@ internal static class JobProblems
     {
         if (job.Newest is not { IsOpen: true } run || !(job.ScheduledUpTo > run.StartedAt))
             return null;
-        var longest = job.Runs.Where(one => one.Outcome == JobOutcome.Complete).Max(one => one.EndedAt - one.StartedAt);
+        var longest = job.Runs.Where(old => old.Outcome == JobOutcome.Complete).Max(old => old.EndedAt - old.StartedAt);
         var age = now - run.StartedAt;
         if (age < ServiceProblems.StartLimit || age < longest * Overrun)
             return null;
@@ -62,7 +62,7 @@ internal static class JobProblems
             service, "does not finish", $"run {run.Number} still runs, so later runs are skipped", "service logs");
     }
 
-    /// <param name="command">shows more about the cause</param>
+    /// <param name="command">the command that shows details of the cause</param>
     private static Finding FindingOf(Service service, string what, string cause, string command)
     {
         var arguments = ServiceProblems.ArgumentsOf(service);

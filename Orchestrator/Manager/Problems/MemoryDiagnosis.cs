@@ -3,7 +3,7 @@ namespace Orchestrator.Manager.Problems;
 /// <summary>Describes a node that is under memory pressure.</summary>
 internal static class MemoryDiagnosis
 {
-    /// <returns>null without a reason</returns>
+    /// <returns>null if the reason is null or empty</returns>
     public static Finding? Of(string node, string? reason) => string.IsNullOrEmpty(reason)
         ? null
         : new(Severity.Warn, "memory", $"{node} is under memory pressure: {reason}",

@@ -20,7 +20,7 @@ internal static class PlacementProblems
         if (wanted.Select(task => task.NodeId).Distinct().Take(2).ToList() is not [{ } only])
             return null;
         // The suggested command names the service, so it would also move tasks that read host files.
-        var hasLocalData = wanted.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
+        var hasLocalData = wanted.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
             .Any(task => LocalData.Has(state, task));
         if (hasLocalData || MoveObstacle.Of(state, service, withLocalData: true) is not null)
             return null;

@@ -27,9 +27,9 @@ internal enum ProblemKind
     Backup,
 }
 
-/// <summary>Something in the cluster that needs a person.</summary>
-/// <param name="Subject">with the kind, identifies the problem for as long as it lasts</param>
-/// <param name="Finding">its severity decides the exit code of <c>doctor</c></param>
+/// <summary>A condition in the cluster that needs an operator's attention.</summary>
+/// <param name="Subject">together with the kind, identifies the problem for as long as it lasts</param>
+/// <param name="Finding">the description; its severity decides the exit code of <c>doctor</c></param>
 internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding)
 {
     public string Id => $"{KindName}/{Subject}";
@@ -41,12 +41,12 @@ internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding
         _ => Kind.ToString().ToLowerInvariant(),
     };
 
-    /// <summary>Something does not work now, rather than being at risk.</summary>
+    /// <summary>True for a current outage, false for a risk.</summary>
     public bool IsCritical { get; init; } = Finding.Severity == Severity.Error;
 
     public string SeverityName => IsCritical ? "critical" : "warning";
 
-    /// <summary>It also appears briefly in normal operation, such as during a reboot.</summary>
+    /// <summary>The problem also appears briefly in normal operation, such as during a reboot.</summary>
     public bool MayBeTransient { get; init; } = true;
 
     /// <summary>The stored name; null for a problem of the whole cluster.</summary>

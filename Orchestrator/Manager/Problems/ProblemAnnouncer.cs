@@ -3,16 +3,15 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Problems;
 
 /// <summary>
-/// Decides when a problem is announced as open or resolved. It remembers only since when it has seen each one, so a new
-/// leader starts the delays again.
+/// Debounces problems: stores one after it has lasted for the open delay, and deletes it after it has been absent for
+/// the resolve delay. The timestamps are only in memory, so a new leader starts the delays again.
 /// </summary>
 internal sealed class ProblemAnnouncer
 {
-    /// <summary>Outlasts a restart of a task, a daemon or a quick host.</summary>
+    /// <summary>Longer than the restart of a task or a daemon, or a quick reboot.</summary>
     public static readonly TimeSpan OpenDelay = TimeSpan.FromSeconds(45);
 
-    /// <summary>A problem that returns within this time is the same one, as between the runs of a crashing task.
-    /// </summary>
+    /// <summary>A problem that recurs within this time stays open, as between the runs of a crashing task.</summary>
     public static readonly TimeSpan ResolveDelay = TimeSpan.FromSeconds(15);
 
     private const int MaxChanges = 100;
@@ -20,7 +19,7 @@ internal sealed class ProblemAnnouncer
 
     private readonly Dictionary<string, Sighting> _sightings = new(StringComparer.Ordinal);
 
-    /// <returns>the changes to the stored problems, and when a delay ends</returns>
+    /// <returns>the changes to the stored problems, and when the next delay ends</returns>
     public (ImmutableArray<Change> Changes, DateTimeOffset? Due) Decide(
         StateSnapshot state, ImmutableArray<Problem> problems, DateTimeOffset now)
     {
@@ -29,8 +28,8 @@ internal sealed class ProblemAnnouncer
         foreach (var problem in problems)
         {
             var open = stored.GetValueOrDefault(problem.Id);
-            var isNews = open is null || (problem.IsCritical && !open.IsCritical);
-            var since = isNews ? _sightings.GetValueOrDefault(problem.Id)?.NewsSince ?? now : (DateTimeOffset?)null;
+            var isNew = open is null || (problem.IsCritical && !open.IsCritical);
+            var since = isNew ? _sightings.GetValueOrDefault(problem.Id)?.NewsSince ?? now : (DateTimeOffset?)null;
             _sightings[problem.Id] = new Sighting(since, GoneSince: null);
             if (since is null)
                 continue;
@@ -44,9 +43,9 @@ internal sealed class ProblemAnnouncer
         }
         foreach (var id in _sightings.Keys.Union(stored.Keys).Except(problems.Select(problem => problem.Id)).ToList())
         {
-            var sighting = _sightings.GetValueOrDefault(id) ?? new Sighting(null, null);
-            var goneSince = sighting.GoneSince ?? now;
-            _sightings[id] = sighting with { GoneSince = goneSince };
+            var observation = _sightings.GetValueOrDefault(id) ?? new Sighting(null, null);
+            var goneSince = observation.GoneSince ?? now;
+            _sightings[id] = observation with { GoneSince = goneSince };
             if (goneSince + ResolveDelay > now)
                 delays.Add(goneSince + ResolveDelay);
             else if (stored.GetValueOrDefault(id) is { } resolved)

@@ -9,7 +9,7 @@ namespace Orchestrator.Manager.Problems;
 internal sealed class ProblemLoop(
     StateStore store, IProposer proposer, IManagerGroup group, TimeProvider time, ILogger logger)
 {
-    /// <summary>Limits the share of a core that the lists of a large, busy cluster take.</summary>
+    /// <summary>A step first pauses this many times as long as the last one took, which limits CPU use.</summary>
     private const int PauseFactor = 30;
 
     private static readonly TimeSpan Debounce = TimeSpan.FromSeconds(2);
@@ -18,22 +18,22 @@ internal sealed class ProblemLoop(
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
     private readonly ProblemAnnouncer _announcer = new();
-    private TimeSpan _cost;
+    private TimeSpan _elapsed;
 
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("problems", store, time, logger) { Debounce = Debounce }.RunAsync(StepAsync, ct);
 
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
-        if (_cost * PauseFactor > Debounce)
-            await Task.Delay(_cost * PauseFactor < Interval ? _cost * PauseFactor : Interval, time, ct);
+        if (_elapsed * PauseFactor > Debounce)
+            await Task.Delay(_elapsed * PauseFactor < Interval ? _elapsed * PauseFactor : Interval, time, ct);
         var (state, now, start) = (store.Current, time.GetUtcNow(), time.GetTimestamp());
         if (state.Level < Formats.Version05)
             return new(Interval);
         // A leader that sees no quorum is about to step down.
-        var problems = ClusterProblems.Of(state, group.Status, now).RemoveAll(one => one.Kind == ProblemKind.Quorum);
+        var problems = ClusterProblems.Of(state, group.Status, now).RemoveAll(item => item.Kind == ProblemKind.Quorum);
         var (changes, due) = _announcer.Decide(state, problems, now);
-        _cost = time.GetElapsedTime(start);
+        _elapsed = time.GetElapsedTime(start);
         var transaction = new Transaction { Changes = changes, At = now };
         if (!changes.IsEmpty && !(await proposer.ProposeAsync(transaction, ct)).Accepted)
             return NextStep.Retry;

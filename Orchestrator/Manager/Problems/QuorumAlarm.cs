@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Problems;
 /// Runs on every manager, and reports the loss of quorum to the webhooks. Nothing can be stored then, so these events
 /// are not in the history, and a manager that restarts forgets what it has sent.
 /// </summary>
-/// <param name="readLog">returns the state with the entries that no leader has confirmed since the start</param>
+/// <param name="readLog">returns the state, including log entries that no leader has confirmed since startup</param>
 internal sealed class QuorumAlarm(
     HookContext context, IManagerGroup group, NodeId self, Func<CancellationToken, Task<StateSnapshot>> readLog)
 {
@@ -17,7 +17,7 @@ internal sealed class QuorumAlarm(
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     /// <summary>The webhooks that have received the opening event.</summary>
-    private readonly HashSet<HookId> _told = [];
+    private readonly HashSet<HookId> _notified = [];
 
     private DateTimeOffset? _lostAt;
     private ClusterEvent? _opened;
@@ -45,7 +45,7 @@ internal sealed class QuorumAlarm(
             return;
         }
         _lostAt ??= now;
-        // Of the managers that see each other, one reports.
+        // Among the managers that can reach each other, the one with the lowest id reports.
         var isReporter = !status.Members.Any(member =>
             member is { Votes: true, IsReachable: true } && string.CompareOrdinal(member.Node.Value, self.Value) < 0);
         if (now - _lostAt < Delay || !isReporter || status.MemberOf(self) is not { Votes: true })
@@ -58,8 +58,8 @@ internal sealed class QuorumAlarm(
             Action = ProblemEvents.Open, Subject = problem.Id,
             Attributes = ProblemAnnouncer.AttributesOf(problem with { Node = state.Node(self) }),
         };
-        var untold = state.Hooks.Values.Where(hook => !_told.Contains(hook.Id));
-        _told.UnionWith(await SendAsync(state, untold, _opened, ct));
+        var pending = state.Hooks.Values.Where(hook => !_notified.Contains(hook.Id));
+        _notified.UnionWith(await SendAsync(state, pending, _opened, ct));
     }
 
     private async Task ResolveAsync(DateTimeOffset now, CancellationToken ct)
@@ -71,21 +71,21 @@ internal sealed class QuorumAlarm(
             Place = EventPlace.Behind(opened.Place.Index), At = now, Action = ProblemEvents.Resolve,
             Attributes = ProblemEvents.OfResolved(opened.Attributes),
         };
-        var told = state.Hooks.Values.Where(hook => _told.Contains(hook.Id)).ToList();
-        _told.IntersectWith(told.Select(hook => hook.Id).Except(await SendAsync(state, told, resolved, ct)));
-        if (_told.Count == 0)
+        var sent = state.Hooks.Values.Where(hook => _notified.Contains(hook.Id)).ToList();
+        _notified.IntersectWith(sent.Select(hook => hook.Id).Except(await SendAsync(state, sent, resolved, ct)));
+        if (_notified.Count == 0)
             (_opened, _state) = (null, null);
     }
 
-    /// <returns>the webhooks that have the event now, or do not want it</returns>
+    /// <returns>the webhooks that have received the event, or that filter it out</returns>
     private async Task<IEnumerable<HookId>> SendAsync(
-        StateSnapshot state, IEnumerable<Hook> hooks, ClusterEvent one, CancellationToken ct)
+        StateSnapshot state, IEnumerable<Hook> hooks, ClusterEvent alarm, CancellationToken ct)
     {
         var results = await Task.WhenAll(hooks.Select(async hook =>
         {
             await using var channel = new HookChannel(context);
-            var isDone = !HookChannel.FilterOf(hook)(one)
-                || (await channel.SendAsync(hook, one, state.Cluster!.Id, ct)).Error.Length == 0;
+            var isDone = !HookChannel.FilterOf(hook)(alarm)
+                || (await channel.SendAsync(hook, alarm, state.Cluster!.Id, ct)).Error.Length == 0;
             return (hook.Id, IsDone: isDone);
         }));
         return results.Where(result => result.IsDone).Select(result => result.Id);

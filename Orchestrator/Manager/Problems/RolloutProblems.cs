@@ -11,7 +11,7 @@ internal static class RolloutProblems
     {
         // A deployment reports the failures of its own services.
         var reported = new HashSet<(string Namespace, string Service)>();
-        foreach (var history in state.All(StoredKinds.StackRevisions).Values.GroupBy(one => (one.Namespace, one.Stack)))
+        foreach (var history in state.All(StoredKinds.StackRevisions).Values.GroupBy(row => (row.Namespace, row.Stack)))
         {
             var newest = history.Last();
             if (newest.Deployment is not { } deployment)

@@ -17,7 +17,7 @@ internal static class RouteProblems
         var gateway = new Lazy<GatewayHealth>(() => new GatewayHealth(state));
         foreach (var service in state.Services.Values.Where(service => GatewayOptions.Domains.IsSet(service.Spec)))
         {
-            // The view hides what concerns other namespaces.
+            // The view hides the objects of other namespaces.
             var view = state.In(service.Namespace);
             var health = new RouteHealth(view, service, now);
             foreach (var route in HttpServices.RoutesOf(view, service))

@@ -46,8 +46,8 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
                 throw Malformed($"the hostname has more than {MaxHostnameLength} characters");
             var id = FormerNodeOf(request, role, cluster, ca) ?? IdOf(request);
             // An earlier request of this host may have been committed although its response was lost.
-            var earlier = context.Store.Current.Node(id);
-            if (role == NodeRole.Manager && earlier is null)
+            var existing = context.Store.Current.Node(id);
+            if (role == NodeRole.Manager && existing is null)
                 RequireRoomForManager();
             var peer = new PeerIdentity(id, role, cluster.Id);
             var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
@@ -55,9 +55,9 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
                 // The cluster object holds the tokens, so a concurrent token rotation rejects this join.
                 Transaction.Of(
                     Change.Require(cluster),
-                    earlier is null
+                    existing is null
                         ? Change.Create(NodeChanges.Joined(id, role, request, context.Now))
-                        : Change.Require(earlier)),
+                        : Change.Require(existing)),
                 ct);
             if (!applied.Accepted)
                 continue;

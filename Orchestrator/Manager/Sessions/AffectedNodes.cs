@@ -6,11 +6,12 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>Finds the nodes whose sessions have something to send after a state change. Pure.</summary>
 internal static class AffectedNodes
 {
-    /// <param name="onNewTask">receives the node of each new task that replaces none, instead of the result</param>
-    /// <returns>null = every node</returns>
+    /// <param name="onNewTask">receives the node of each new task that is not a replacement; such a task does not add
+    /// its node to the result</param>
+    /// <returns>null if every node is affected</returns>
     public static IReadOnlySet<NodeId>? Of(StateSnapshot before, StateChange change, Action<NodeId>? onNewTask = null)
     {
-        // At a higher level, the stored nodes may hold more fields.
+        // At a higher format level, the stored nodes may have more fields.
         if (change.Keys is not { } keys || before.Level != change.Snapshot.Level)
             return null;
         var nodes = new HashSet<NodeId>();
@@ -18,7 +19,7 @@ internal static class AffectedNodes
         {
             switch (key.Table)
             {
-                case Table.AccessSettings when HasOtherApiEndpoint(before.Access, change.Snapshot.Access):
+                case Table.AccessSettings when ApiEndpointChanged(before.Access, change.Snapshot.Access):
                     return null;
                 case Table.Clusters or Table.Plugins:
                     return null;
@@ -34,7 +35,7 @@ internal static class AffectedNodes
                     ?? before.Volumes.GetValueOrDefault(key.Key)) is { } volume:
                     nodes.Add(volume.NodeId);
                     break;
-                case Table.Services when HasOtherPortDetection(before, change.Snapshot, new ServiceId(key.Key)):
+                case Table.Services when PortDetectionChanged(before, change.Snapshot, new ServiceId(key.Key)):
                     nodes.UnionWith(
                         change.Snapshot.TasksOf(new(key.Key)).Values.Select(task => task.NodeId).OfType<NodeId>());
                     break;
@@ -50,11 +51,11 @@ internal static class AffectedNodes
     }
 
     /// <summary>Tasks with a service account need new files. The signing key changes together with the CA.</summary>
-    private static bool HasOtherApiEndpoint(AccessSettings? before, AccessSettings? after) =>
+    private static bool ApiEndpointChanged(AccessSettings? before, AccessSettings? after) =>
         before is not null && after is not null
         && (before.CaCertificate != after.CaCertificate || !before.Addresses.SequenceEqual(after.Addresses));
 
-    private static bool HasOtherPortDetection(StateSnapshot before, StateSnapshot after, ServiceId id) =>
+    private static bool PortDetectionChanged(StateSnapshot before, StateSnapshot after, ServiceId id) =>
         before.Service(id) is { } old && after.Service(id) is { } now
         && (Differs(old, now, old.TemplateRevision) || Differs(old, now, now.TemplateRevision));
 

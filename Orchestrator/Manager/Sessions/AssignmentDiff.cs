@@ -174,7 +174,7 @@ internal static class AssignmentDiff
             option => option.RequiredAbility.HasFlag(AgentAbilities.Pods) && !ActsAtCreation(option));
 
     private static bool NeedsPodsToStart(ServiceSpec spec, StateSnapshot state) =>
-        PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.HavePodFields(state, spec.Template)
+        PodFeatures.FirstOf(spec.Template) is not null || TemplatedFiles.UsesPodFields(state, spec.Template)
         || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods);
 
     /// <summary>

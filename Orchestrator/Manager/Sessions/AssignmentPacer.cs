@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Sessions;
 /// otherwise need its own assignment, status report and receipt, which cost more than placing and storing it.
 /// </summary>
 /// <remarks>
-/// This limits messages, not tasks: a session that is woken, for any reason, sends all that its node lacks.
+/// This limits messages, not tasks: a session that is woken for any reason sends all its pending assignments.
 /// </remarks>
 internal sealed class AssignmentPacer(TimeProvider time)
 {
@@ -31,7 +31,7 @@ internal sealed class AssignmentPacer(TimeProvider time)
     private readonly HashSet<NodeId> _queued = [];
     private long _lastAdded;
 
-    /// <summary>The node has a new task. From any thread.</summary>
+    /// <summary>Queues a node that has a new task. Thread-safe.</summary>
     public void Add(NodeId node)
     {
         lock (_gate)
@@ -57,7 +57,7 @@ internal sealed class AssignmentPacer(TimeProvider time)
     }
 
     /// <summary>The nodes to wake now, in the order of arrival.</summary>
-    /// <param name="isLimited">other nodes must keep waiting</param>
+    /// <param name="isLimited">true if other nodes remain queued</param>
     public List<NodeId> TakeDue(out bool isLimited)
     {
         var due = new List<NodeId>();

@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Sessions;
 
 /// <summary>
 /// Refuses a second host with the identity of a connected node, such as a server that was started from its snapshot.
-/// A host with a new address differs from a clone in that its earlier session falls silent.
+/// A host that has only changed its address differs from a clone in that its earlier session stops sending heartbeats.
 /// </summary>
 internal sealed class CloneGuard(SessionsContext context)
 {
@@ -17,23 +17,23 @@ internal sealed class CloneGuard(SessionsContext context)
     private readonly ConcurrentDictionary<(NodeId Node, string Address), Attempts> _refused = new();
     private readonly DateTimeOffset _startedAt = context.Sessions.Now;
 
-    /// <summary>A recorded clone stays refused while the original restarts, or looks for a new leader.</summary>
-    /// <param name="address">from which the request comes</param>
-    /// <exception cref="RefusedException">another host is that node</exception>
+    /// <summary>A recorded clone stays refused while the original restarts, or connects to a new leader.</summary>
+    /// <param name="address">the source address of the request</param>
+    /// <exception cref="RefusedException">another host is connected as that node</exception>
     public async Task RequireOriginalAsync(NodeId node, string address, CancellationToken ct)
     {
         var isRecorded = address.Length > 0 && context.State.Node(node)?.CloneAddress == address;
-        var hasRival = context.Sessions.Find(node) is { Closed.IsCompleted: false } session
+        var hasOtherSession = context.Sessions.Find(node) is { Closed.IsCompleted: false } session
             && session.Address != address && !context.IsSilent(node);
-        if (!isRecorded && !hasRival)
+        if (!isRecorded && !hasOtherSession)
             return;
         var now = context.Sessions.Now;
         var attempts = _refused.AddOrUpdate(
             (node, address), new Attempts(now, now), (_, old) => old with { Last = now });
-        // A heartbeat that was under way at the first attempt proves nothing.
-        var isProven = context.Sessions.LastSeen.GetValueOrDefault(node.Value).At
+        // Only a later heartbeat proves that the original is alive: one may have been in flight at the first attempt.
+        var isOriginalAlive = context.Sessions.LastSeen.GetValueOrDefault(node.Value).At
             > attempts.First + (context.State.SilenceLimits.Heartbeat / 2);
-        if (!isRecorded && isProven && context.State.Level >= Formats.Version05)
+        if (!isRecorded && isOriginalAlive && context.State.Level >= Formats.Version05)
             await context.Nodes.ChangeAsync(
                 node, row => row.CloneAddress.Length == 0 ? row with { CloneAddress = address } : null, ct);
         throw new RefusedException(StatusCodes.Status409Conflict,

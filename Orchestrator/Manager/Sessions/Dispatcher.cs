@@ -24,7 +24,7 @@ public sealed class Dispatcher
     private readonly Signal _broadcast;
     private readonly Signal _handover;
     private readonly Lock _publishing = new();
-    private CancellationToken _life = new(canceled: true);
+    private CancellationToken _lifetime = new(canceled: true);
 
     public Dispatcher(DispatchingContext context, ILogger logger)
     {
@@ -55,25 +55,25 @@ public sealed class Dispatcher
 
     internal CloneGuard Clones { get; }
 
-    /// <summary>Cancelled unless <see cref="RunAsync"/> runs.</summary>
-    internal CancellationToken Life => _life;
+    /// <summary>Cancelled while <see cref="RunAsync"/> is not running.</summary>
+    internal CancellationToken Life => _lifetime;
 
     public UsageSnapshot Usage => _shared.Usage.Current;
 
     /// <summary>Runs until cancelled, or until one of its loops fails; every session is closed then.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var first = RouteTable.Of(_context.Store.Current);
         _shared.Held.Begin(before: null, first);
         _shared.Table = first;
-        _life = life.Token;
+        _lifetime = stop.Token;
         Task[] loops =
         [
-            WatchAsync(first, life.Token), BroadcastAsync(first.Routes, life.Token), _shared.Held.RunAsync(life.Token),
-            _shared.Intake.RunAsync(life.Token), _liveness.RunAsync(life.Token), ExpireHandoversAsync(life.Token),
-            _dataPaths.RunAsync(life.Token), _shared.Usage.RunAsync(life.Token),
-            _pacer.RunAsync(_shared.Sessions, life.Token),
+            WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token), _shared.Held.RunAsync(stop.Token),
+            _shared.Intake.RunAsync(stop.Token), _liveness.RunAsync(stop.Token), ExpireHandoversAsync(stop.Token),
+            _dataPaths.RunAsync(stop.Token), _shared.Usage.RunAsync(stop.Token),
+            _pacer.RunAsync(_shared.Sessions, stop.Token),
         ];
         try
         {
@@ -83,7 +83,7 @@ public sealed class Dispatcher
         {
             // First, so that the agents connect to the next leader as early as possible.
             _shared.Sessions.Stop("this manager is no longer the leader");
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await Task.WhenAll(loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -178,8 +178,8 @@ public sealed class Dispatcher
         {
             await _broadcast.WaitAsync(ct);
             var next = _shared.Table;
-            var news = new RouteImpact(sent, next);
-            await _shared.Sessions.NudgeInBatchesAsync(_shared.Sessions.Nodes.Where(news.Concerns).ToHashSet());
+            var impact = new RouteImpact(sent, next);
+            await _shared.Sessions.NudgeInBatchesAsync(_shared.Sessions.Nodes.Where(impact.Concerns).ToHashSet());
             sent = next.Routes;
             await Task.Delay(BatchDelay, _context.Time, ct);
         }

@@ -18,10 +18,10 @@ public static class DispatchingEndpoints
 {
     private const int MaxBodyBytes = 64 * 1024;
 
-    /// <summary>The ids of some 35 000 tasks.</summary>
+    /// <summary>Enough for the ids of about 35 000 tasks.</summary>
     private const int MaxTaskLogsBytes = 1024 * 1024;
 
-    /// <param name="routes">of the cluster port only</param>
+    /// <param name="routes">the routes of the cluster port only</param>
     /// <param name="store">this manager's state</param>
     /// <param name="leading">the dispatcher of this leadership; null while this manager does not lead</param>
     /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>

@@ -7,14 +7,14 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>A Kubernetes pod with an <c>emptyDir</c> restarts its main container, and so keeps the data.</summary>
 internal static class InPlaceRestarts
 {
-    /// <returns>the <see cref="Assignment.InPlaceRestart"/>; its limit of attempts is null for none</returns>
+    /// <returns>the <see cref="Assignment.InPlaceRestart"/>; a null attempt limit means unlimited</returns>
     public static RestartPolicy? PolicyOf(StateSnapshot state, ServiceTask task)
     {
         if (state.Level < Formats.DataSafety || state.Service(task.ServiceId)?.Spec is not { } spec
             || !spec.Labels.ContainsKey(WorkloadLabels.Origin)
             || !state.SpecOf(task).Template.AllMounts().Any(PodFeatures.IsScratch))
             return null;
-        // No manifest has such a policy: it was set on the service, and only the managers enforce it.
+        // A manifest cannot have such a policy: it was set on the service, and only the managers enforce it.
         if (spec.Template.Restart is { Condition: RestartCondition.None } or { MaxAttempts: > 0 })
             return null;
         if (task.Run == 0)

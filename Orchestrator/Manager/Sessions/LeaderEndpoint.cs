@@ -13,7 +13,7 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>Notifies agents of a new leader, because a crashed or partitioned leader cannot do so.</summary>
 public static class LeaderEndpoint
 {
-    /// <param name="routes">of the cluster port only</param>
+    /// <param name="routes">the routes of the cluster port only</param>
     /// <param name="next">waits for a leader of a later term than the given one; returns null if this manager is not
     /// currently a Raft member</param>
     public static void Map(
@@ -24,11 +24,11 @@ public static class LeaderEndpoint
         HttpContext context, Func<ulong, CancellationToken, Task<LeaderNotice?>> next)
     {
         var server = context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, server);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, server);
         LeaderNotice? notice;
         try
         {
-            notice = await next(TermIn(context), either.Token);
+            notice = await next(TermIn(context), linked.Token);
         }
         catch (OperationCanceledException) when (server.IsCancellationRequested)
         {

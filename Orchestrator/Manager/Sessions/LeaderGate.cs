@@ -12,16 +12,16 @@ internal sealed class LeaderGate(Func<Dispatcher?> leading, Func<string> leaderA
     /// <exception cref="RefusedException">this manager is not, or is no longer, the leader</exception>
     public async Task PassAsync(HttpContext context, Func<Dispatcher, CancellationToken, Task> handle)
     {
-        var gone = context.RequestAborted;
+        var aborted = context.RequestAborted;
         if (leading() is not { Life.IsCancellationRequested: false } dispatcher)
             throw NotLeading();
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(gone, dispatcher.Life);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, dispatcher.Life);
         try
         {
-            await handle(dispatcher, either.Token);
+            await handle(dispatcher, linked.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or ProposalException
-            && dispatcher.Life.IsCancellationRequested && !gone.IsCancellationRequested)
+            && dispatcher.Life.IsCancellationRequested && !aborted.IsCancellationRequested)
         {
             throw NotLeading();
         }

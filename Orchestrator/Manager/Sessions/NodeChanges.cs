@@ -12,7 +12,7 @@ internal static class NodeChanges
 
     /// <summary>The node has a session.</summary>
     /// <param name="address">IP address that the manager sees</param>
-    /// <param name="state">its level limits the stored fields to those that all managers can read</param>
+    /// <param name="state">its format level limits the stored fields to those that all managers can read</param>
     public static Node? Connected(
         Node node, NodeDescription description, string address, DateTimeOffset now, StateSnapshot state)
     {
@@ -30,7 +30,7 @@ internal static class NodeChanges
             description = description with { Networking = failing with { ProxyError = "" } };
         if (state.Level < Formats.Version05 && description.Networking is { } observed)
             description = description with { Networking = observed with { FailingRoutes = [], SilentPeers = [] } };
-        // An older leader would ignore it, and older managers would derive other events.
+        // An older leader would ignore memory pressure, and older managers would derive different events.
         if (state.Level < Formats.Usage)
             description = description.WithMemoryPressure("");
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;
@@ -67,7 +67,7 @@ internal static class NodeChanges
         ? Down(node, $"{HeartbeatFailure}; {ReleasedTexts.NodeWithoutDaemon}", now, NodeConditions.NoDaemon)
         : Down(node, HeartbeatFailure, now);
 
-    /// <summary>The node has left the cluster, after stopping its tasks.</summary>
+    /// <summary>The node has left the cluster after stopping its tasks, so exclusive tasks can be replaced.</summary>
     public static Node? Gone(Node node, bool hasExclusiveTasks, DateTimeOffset now)
     {
         var gone = Down(node, ReleasedTexts.NodeLeft, now, NodeConditions.Left);

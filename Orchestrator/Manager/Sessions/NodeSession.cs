@@ -4,7 +4,7 @@ using Orchestrator.Manager.Sessions.Networks;
 namespace Orchestrator.Manager.Sessions;
 
 /// <summary>A connected node's session. Thread-safe, and safe to call after it has ended.</summary>
-/// <param name="since">a timestamp of the clock</param>
+/// <param name="since">the clock's timestamp when the session was opened</param>
 internal sealed class NodeSession(NodeId node, long since)
 {
     /// <summary>Messages that may be queued for a slow agent. One more closes its session.</summary>
@@ -47,7 +47,7 @@ internal sealed class NodeSession(NodeId node, long since)
     public Channel<ManagerMessage> Outbound { get; } = Channel.CreateBounded<ManagerMessage>(QueueLimit);
 
     /// <summary>Queues a message; a full queue closes the session.</summary>
-    /// <returns>false when the session is over</returns>
+    /// <returns>false if the session has ended</returns>
     public bool TrySend(ManagerMessage message)
     {
         if (_closed.Task.IsCompleted)

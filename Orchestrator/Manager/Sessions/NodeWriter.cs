@@ -9,10 +9,10 @@ internal sealed class NodeWriter(DispatchingContext context)
     private const int MaxAttempts = 20;
 
     /// <summary>An async lock: holds one item during a serialized write.</summary>
-    private readonly Channel<bool> _turn = Channel.CreateBounded<bool>(1);
+    private readonly Channel<bool> _writeLock = Channel.CreateBounded<bool>(1);
 
-    /// <param name="change">pure; null = nothing to do</param>
-    /// <returns>false when there is no such node (any more)</returns>
+    /// <param name="change">a pure function; returns null if there is nothing to change</param>
+    /// <returns>false if the node does not exist</returns>
     /// <exception cref="ProposalException">the change may or may not be committed</exception>
     public async Task<bool> ChangeAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {
@@ -35,16 +35,16 @@ internal sealed class NodeWriter(DispatchingContext context)
     /// Serializes changes that allocate from a shared pool. Concurrent ones would all pick the same free value.
     /// </summary>
     /// <inheritdoc cref="ChangeAsync"/>
-    public async Task<bool> ChangeInTurnAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
+    public async Task<bool> ChangeSerialAsync(NodeId id, Func<Node, Node?> change, CancellationToken ct)
     {
-        await _turn.Writer.WriteAsync(true, ct);
+        await _writeLock.Writer.WriteAsync(true, ct);
         try
         {
             return await ChangeAsync(id, change, ct);
         }
         finally
         {
-            _turn.Reader.TryRead(out _);
+            _writeLock.Reader.TryRead(out _);
         }
     }
 }

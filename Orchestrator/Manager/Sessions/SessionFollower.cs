@@ -122,7 +122,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         if (row is { Status.State: NodeState.Unknown } && context.IsSilent(session.Node))
             return;
         await (needsNumber
-            ? context.Nodes.ChangeInTurnAsync(session.Node, Connected, ct)
+            ? context.Nodes.ChangeSerialAsync(session.Node, Connected, ct)
             : context.Nodes.ChangeAsync(session.Node, Connected, ct));
         _written = (row, description, state.Level);
 

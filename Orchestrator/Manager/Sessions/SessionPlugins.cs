@@ -8,7 +8,7 @@ internal sealed class SessionPlugins
     private ImmutableArray<PluginRecord>? _sent;
 
     /// <summary>The first set is sent even if it is empty, to replace that of an earlier session.</summary>
-    /// <returns>null if the agent has the current set, or could not read it</returns>
+    /// <returns>null if the agent has the current set, or does not support plugins</returns>
     public PluginSet? Next(StateSnapshot state, AgentAbilities abilities)
     {
         if (!abilities.HasFlag(AgentAbilities.Plugins))

@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Sessions;
 /// <summary>Serves one session: reads the agent's messages, and sends the messages queued for it.</summary>
 internal sealed partial class SessionRunner(NodeSession session, SessionsContext context, ILogger logger)
 {
-    /// <summary>Per frame. A slower agent is disconnected, and gets a complete set when it reconnects.</summary>
+    /// <summary>The timeout per frame. A slower agent is disconnected, and resyncs when it reconnects.</summary>
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Shorter than any heartbeat timeout.</summary>
@@ -17,20 +17,20 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <returns>when the session ends: true if all messages were sent, false if it was abandoned</returns>
     public async Task<bool> RunAsync(DuplexStreams streams, string address, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var follower = new SessionFollower(session, context, address);
         session.TrySend(follower.Settings);
         context.Sessions.Begin(session);
-        var receiving = EndOfAsync(ReceiveAsync(streams.Input, follower, life.Token), "closed by the agent");
-        var sent = SendAsync(streams.Output, life.Token);
-        var sending = EndOfAsync(sent, "all messages were sent");
-        var following = EndOfAsync(follower.RunAsync(life.Token), "no more messages to send");
+        var receiving = EndReasonAsync(ReceiveAsync(streams.Input, follower, stop.Token), "closed by the agent");
+        var sent = SendAsync(streams.Output, stop.Token);
+        var sending = EndReasonAsync(sent, "all messages were sent");
+        var following = EndReasonAsync(follower.RunAsync(stop.Token), "no more messages to send");
 
         // The follower only queues its last message, so wait for the sender instead.
         var first = await Task.WhenAny(session.Closed, receiving, sending);
         var why = await first;
         context.Sessions.Remove(session, why);
-        await life.CancelAsync();
+        await stop.CancelAsync();
         await Task.WhenAll(receiving, sending, following);
         LogEnded(logger, session.Node, why);
         return first == sending && sent.IsCompletedSuccessfully;
@@ -40,7 +40,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     {
         while (true)
         {
-            // Waits in this method: the state of nested calls would survive a collection for every message.
+            // Awaited here, not in a nested call, whose state machine would survive a GC for every message.
             var arrived = await input.ReadAsync(ct);
             var message = await FrameStream.ReadFrameAsync<AgentMessage>(input, arrived, FrameLimits.FromAgent, ct);
             if (message is null)
@@ -105,12 +105,12 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     private async Task SendAsync(Stream output, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Outside.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         await foreach (var message in session.Outbound.Reader.ReadAllAsync(ct))
         {
             try
             {
-                var writing = FrameStream.WriteFrameAsync(output, message, either.Token);
+                var writing = FrameStream.WriteFrameAsync(output, message, linked.Token);
                 if (!writing.IsCompleted)
                     timeout.CancelAfter(WriteTimeout);
                 await writing;
@@ -125,7 +125,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     }
 
     /// <summary>Wraps each of the session's loops, so that a failure ends only one session.</summary>
-    private async Task<string> EndOfAsync(Task loop, string normalReason)
+    private async Task<string> EndReasonAsync(Task loop, string normalReason)
     {
         try
         {

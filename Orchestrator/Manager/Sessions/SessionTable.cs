@@ -31,7 +31,7 @@ internal sealed class SessionTable(TimeProvider time)
     public async Task<NodeSession?> FindAsync(NodeId node, TimeSpan patience, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(patience, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         while (true)
         {
             var begun = Volatile.Read(ref _begun).Task; // read first, so that no new session is missed
@@ -39,12 +39,12 @@ internal sealed class SessionTable(TimeProvider time)
                 return session;
             if (limit.IsCancellationRequested)
                 return null;
-            await begun.WaitAsync(either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await begun.WaitAsync(linked.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             ct.ThrowIfCancellationRequested();
         }
     }
 
-    /// <summary>Opens the node's session; the one before it, if any, is closed.</summary>
+    /// <summary>Opens the node's session, and closes its previous one.</summary>
     public NodeSession Open(NodeId node, string address = "")
     {
         var session = new NodeSession(node, time.GetTimestamp()) { Address = address };
@@ -102,7 +102,7 @@ internal sealed class SessionTable(TimeProvider time)
             Find(node)?.Nudge();
     }
 
-    /// <summary>Otherwise Raft would wait behind a thousand sessions, and could lose the leadership.</summary>
+    /// <summary>Yields between batches: Raft work queued behind a thousand sessions could lose leadership.</summary>
     public async Task NudgeInBatchesAsync(IEnumerable<NodeId> nodes)
     {
         foreach (var part in nodes.Chunk(NudgeBatchSize))
@@ -112,7 +112,7 @@ internal sealed class SessionTable(TimeProvider time)
         }
     }
 
-    /// <summary>Closes every session, and those that may still be opened.</summary>
+    /// <summary>Closes every session, including any that is opened later.</summary>
     public void Stop(string why)
     {
         _stopped = why;

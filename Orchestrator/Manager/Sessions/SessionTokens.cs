@@ -15,7 +15,7 @@ internal sealed class SessionTokens(NodeId node, Func<StateSnapshot, ImmutableAr
     private TaskTokenSet _sent = new();
     private DateTimeOffset _issuedAt;
 
-    /// <summary>The parts of the state that the last set was made from, compared by reference.</summary>
+    /// <summary>The parts of the state from which the last set was built, compared by reference.</summary>
     private object?[] _inputs = [];
 
     /// <returns>null while no task of the node has a token</returns>
@@ -35,7 +35,7 @@ internal sealed class SessionTokens(NodeId node, Func<StateSnapshot, ImmutableAr
         var accounts = state.All(StoredKinds.ServiceAccounts);
         if (state.Access is not { } access || (accounts.IsEmpty && _sent.Tokens.IsEmpty))
             return null;
-        // Aligned, so that a new task or a new leader does not change the tokens of other tasks.
+        // Rounded down to the interval, so that a new task or a new leader does not change the tokens of other tasks.
         var issuedAt = new DateTimeOffset(now.UtcTicks - (now.UtcTicks % RenewalInterval.Ticks), TimeSpan.Zero);
         var tasks = state.TasksOn(node);
         object?[] inputs = [tasks, accounts, access, state.Nodes];

@@ -114,7 +114,7 @@ internal sealed class StreamBroker(
         public TaskCompletionSource<NodeStream> Connected { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        /// <summary>Of the latest invitation.</summary>
+        /// <summary>The outcome of the latest invitation.</summary>
         public InviteOutcome Outcome { get; set; }
     }
 }

@@ -10,10 +10,10 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Streams;
 
-/// <summary>Accepts the connections of invited agents. Every manager serves it, whether or not it leads.</summary>
+/// <summary>Accepts the streams that agents open on a manager's request. Served by leader and followers.</summary>
 internal static class StreamEndpoint
 {
-    /// <param name="routes">of the cluster port only</param>
+    /// <param name="routes">the routes of the cluster port only</param>
     /// <param name="broker">returns null until the manager has started</param>
     public static void Map(IEndpointRouteBuilder routes, Func<StreamBroker?> broker) => routes
         .MapMethods(ClusterPaths.Streams + "/{id}", [HttpMethods.Connect], http => AcceptAsync(http, broker()))

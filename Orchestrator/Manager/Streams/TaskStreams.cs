@@ -10,7 +10,7 @@ internal sealed class TaskStreams(
     StreamBroker streams, TimeProvider time,
     Func<ILookup<NodeId, TaskId>, LogOptions, CancellationToken, IAsyncEnumerable<LogLine>> fallback)
 {
-    /// <summary>Includes opening the streams. A hung runtime costs only its own node's statistics.</summary>
+    /// <summary>Includes opening the streams. A hung runtime loses only its own node's statistics.</summary>
     private static readonly TimeSpan StatsTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>The oldest agents ignore <see cref="LogOptions.Use"/>, and must send no lines then.</summary>
@@ -19,9 +19,9 @@ internal sealed class TaskStreams(
     /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap.</summary>
     public IAsyncEnumerable<LogLine> ReadLogsAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
-        LogMerge.ReadAsync(tasks, options.Follow, (log, life) => ReadLogAsync(log, options, life), time, ct);
+        LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadLogAsync(log, options, stop), time, ct);
 
-    /// <returns>without the tasks that could not be measured in time</returns>
+    /// <returns>the statistics of the tasks that were measured in time</returns>
     public async Task<IReadOnlyDictionary<TaskId, TaskStats>> ReadStatsAsync(
         ILookup<NodeId, TaskId> tasks, CancellationToken ct)
     {

@@ -31,7 +31,7 @@ internal sealed class UsageIntake
 
     private TimeSpan Elapsed => _context.Time.GetElapsedTime(_started);
 
-    /// <summary>Replaces a report of the node that is still waiting.</summary>
+    /// <summary>Replaces the node's previous report if that has not been processed yet.</summary>
     public void Add(NodeId node, UsageReport report)
     {
         _inbox[node] = new(node, UsageValidation.Check(report, node, _context.Store.Current), _context.Now, Elapsed);

@@ -17,18 +17,18 @@ internal sealed class ResticAgent(IVolumeRuntime? volumes, string dataDirectory,
     {
         var home = Path.Combine(dataDirectory, "restic", Namespaces.FromStored(request.Access.Namespace));
         using var session = new ResticSession(request, stream, volumes, time);
-        ResticSession? earlier = null;
+        ResticSession? previous = null;
         lock (_gate)
             if (request.RunId.Length > 0)
             {
                 // The stream of a former leader may still be open.
-                _runs.Remove(request.RunId, out earlier);
-                earlier?.Cancel();
+                _runs.Remove(request.RunId, out previous);
+                previous?.Cancel();
                 _runs[request.RunId] = session;
             }
         try
         {
-            await session.RunAsync(earlier?.Completion ?? Task.CompletedTask, home, SearchPath, ct);
+            await session.RunAsync(previous?.Completion ?? Task.CompletedTask, home, SearchPath, ct);
         }
         finally
         {

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Backups.Restic;
 
 namespace Orchestrator.NodeAgent.Backups;
 
-/// <summary>Copies a volume that nothing writes to, with its owners, attributes, links and holes.</summary>
+/// <summary>Copies a volume that has no writers, preserving owners, attributes, links and sparse files.</summary>
 internal static class VolumeCopier
 {
     private static readonly TimeSpan DiskInterval = TimeSpan.FromMilliseconds(200);

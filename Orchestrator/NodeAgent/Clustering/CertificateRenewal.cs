@@ -6,7 +6,7 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Clustering;
 
 /// <summary>
-/// Renews the node's certificate long before it expires, and as soon as the leader names another role or CA.
+/// Renews the node's certificate long before it expires, and as soon as the leader assigns another role or CA.
 /// </summary>
 internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRoster roster, TrustKeeper trust)
 {
@@ -24,7 +24,7 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
     private readonly JoinClient _client = new(agent.Clock);
     private readonly Signal _settings = new(agent.Clock);
 
-    /// <summary>Call when the session settings have changed.</summary>
+    /// <summary>Wakes the loop. Call it when the session settings have changed.</summary>
     public void Look() => _settings.Set();
 
     public async Task RunAsync(CancellationToken ct)

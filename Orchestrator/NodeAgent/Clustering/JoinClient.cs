@@ -27,9 +27,9 @@ public sealed class JoinClient(TimeProvider clock)
     /// <param name="manager"><c>ip:port</c></param>
     /// <exception cref="JoinException">for any failure</exception>
     public Task<NodeIdentity> JoinAsync(string manager, JoinToken token, JoiningHost host, CancellationToken ct) =>
-        TimedAsync(manager, async (address, limited) =>
+        TimedAsync(manager, async (address, timed) =>
         {
-            using var ca = await ClusterCa.FetchAsync(new Uri($"https://{address}"), token, limited);
+            using var ca = await ClusterCa.FetchAsync(new Uri($"https://{address}"), token, timed);
             using var key = new KeyAndRequest();
             var request = new JoinRequest
             {
@@ -41,31 +41,31 @@ public sealed class JoinClient(TimeProvider clock)
                 Former = host.Former is { } former ? Rejoining.Prove(former, key.RequestPem, host.IsMember) : null,
             };
             using var client = Client(address, ClusterConnector.ForJoining(ca, clock));
-            var answer = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), limited);
+            var answer = await PostAsync(client, ClusterPaths.Join, RecordSerializer.Serialize(request), timed);
             return key.Complete(Read(answer).Certificate, ca.ExportCertificatePem());
         }, ct);
 
     /// <summary>Requests the node's next certificate, for a new key.</summary>
     /// <exception cref="JoinException">for any failure; the current certificate is valid until it expires</exception>
     public Task<NodeIdentity> RenewAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
-        TimedAsync(manager, async (address, limited) =>
+        TimedAsync(manager, async (address, timed) =>
         {
             using var key = new KeyAndRequest();
             var request = new RenewRequest { CertificateRequest = key.RequestPem };
             using var client = Client(address, ClusterConnector.ForNode(identity, clock));
-            var answer = await PostAsync(client, ClusterPaths.Renew, RecordSerializer.Serialize(request), limited);
+            var answer = await PostAsync(client, ClusterPaths.Renew, RecordSerializer.Serialize(request), timed);
             return key.Complete(Read(answer).Certificate, string.Join('\n', identity.Current.RootPems));
         }, ct);
 
     /// <summary>Requests what the node missed of CA rotations. The caller must verify the response.</summary>
     /// <exception cref="JoinException">for any failure</exception>
     internal Task<CatchUpResponse> CatchUpAsync(string manager, NodeIdentity identity, CancellationToken ct) =>
-        TimedAsync(manager, async (address, limited) =>
+        TimedAsync(manager, async (address, timed) =>
         {
             var request = RecordSerializer.Serialize(new CatchUpRequest { Certificate = identity.CertificatePem });
             using var client = Client(address, ClusterConnector.Unverified());
             return RecordSerializer.Deserialize<CatchUpResponse>(
-                await PostAsync(client, ClusterPaths.CatchUp, request, limited));
+                await PostAsync(client, ClusterPaths.CatchUp, request, timed));
         }, ct);
 
     /// <summary>Notifies the managers that this node is leaving.</summary>
@@ -97,12 +97,12 @@ public sealed class JoinClient(TimeProvider clock)
     /// <exception cref="JoinException">for any failure</exception>
     public Task<EngineUse> ReadEngineUseAsync(
         string manager, LiveIdentity identity, EngineUseRequest request, CancellationToken ct) =>
-        TimedAsync(manager, async (address, limited) =>
+        TimedAsync(manager, async (address, timed) =>
         {
             using var client = Client(address, ClusterConnector.ForNode(identity, clock));
             client.MaxResponseContentBufferSize = EngineUseRequest.MaxBytes;
             return RecordSerializer.Deserialize<EngineUse>(
-                await PostAsync(client, ClusterPaths.EngineUse, RecordSerializer.Serialize(request), limited));
+                await PostAsync(client, ClusterPaths.EngineUse, RecordSerializer.Serialize(request), timed));
         }, ct);
 
     private Task<byte[]> CallAsync(string path, string manager, LiveIdentity identity, CancellationToken ct) =>
@@ -110,10 +110,10 @@ public sealed class JoinClient(TimeProvider clock)
 
     private Task<T> CallAsync<T>(
         string path, string manager, LiveIdentity identity, byte[] body, Func<byte[], T> read, CancellationToken ct) =>
-        TimedAsync(manager, async (address, limited) =>
+        TimedAsync(manager, async (address, timed) =>
         {
             using var client = Client(address, ClusterConnector.ForNode(identity, clock));
-            return read(await PostAsync(client, path, body, limited));
+            return read(await PostAsync(client, path, body, timed));
         }, ct);
 
     private static JoinResponse Read(byte[] answer) => RecordSerializer.Deserialize<JoinResponse>(answer);
@@ -145,13 +145,13 @@ public sealed class JoinClient(TimeProvider clock)
         string manager, Func<string, CancellationToken, Task<T>> call, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(Limit, clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var address = manager;
         for (var hints = 0; ; hints++)
         {
             try
             {
-                return await call(address, either.Token);
+                return await call(address, linked.Token);
             }
             catch (Exception e) when (!ct.IsCancellationRequested && JoinProblems.Of(address, e) is { } problem)
             {

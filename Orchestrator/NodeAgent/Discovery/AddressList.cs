@@ -64,7 +64,7 @@ internal static partial class AddressList
             return null;
         if (Ipv6Pattern().IsMatch(host) || host.All(c => char.IsAsciiDigit(c) || c == '.'))
             return ParseAddress(host) is { } address ? new IPEndPoint(address, port).ToString() : null;
-        // The parser of IP addresses also takes forms such as 0x7f.1.
+        // IPAddress also parses forms such as 0x7f.1, which must not pass as names.
         return IsName(host) && !IPAddress.TryParse(host, out _)
             ? string.Create(CultureInfo.InvariantCulture, $"{host.ToLowerInvariant()}:{port}")
             : null;

@@ -49,7 +49,7 @@ internal sealed class ConsulSource(DiscoverySettings settings, TimeProvider time
             ["Name"] = $"swarmnet manager {entry.NodeId}",
             ["TTL"] = $"{(long)settings.Ttl.TotalSeconds}s",
             ["Behavior"] = "delete",
-            ["LockDelay"] = "1ms", // the default would keep the key away for 15 s after a lost session
+            ["LockDelay"] = "1ms", // the default would block the key for 15 s after a lost session
         };
         var created = await CallAsync(endpoint, HttpMethod.Put, "session/create", session.ToJsonString(), ct);
         return Uri.EscapeDataString(

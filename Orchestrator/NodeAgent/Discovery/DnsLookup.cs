@@ -9,7 +9,7 @@ internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider 
 {
     private static readonly TimeSpan ServerTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly Chance _chance = new();
+    private readonly Chance _random = new();
 
     /// <exception cref="DiscoveryException">no server gave a valid response</exception>
     public async Task<ImmutableArray<DnsTarget>> QueryAsync(string name, DnsRecordType type, CancellationToken ct)
@@ -18,13 +18,13 @@ internal sealed class DnsLookup(IReadOnlyList<IPEndPoint> servers, TimeProvider 
         foreach (var server in servers)
         {
             using var timer = new CancellationTokenSource(ServerTimeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
-            var query = DnsMessage.Query((ushort)(_chance.Next() * ushort.MaxValue), name, type);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+            var query = DnsMessage.Query((ushort)(_random.Next() * ushort.MaxValue), name, type);
             try
             {
-                var response = await OverUdpAsync(server, query, either.Token);
+                var response = await OverUdpAsync(server, query, linked.Token);
                 if (DnsMessage.IsTruncated(response))
-                    response = await OverTcpAsync(server, query, either.Token);
+                    response = await OverTcpAsync(server, query, linked.Token);
                 return DnsMessage.ReadAnswers(response, type);
             }
             catch (Exception e) when (e is SocketException or IOException or InvalidDataException)

@@ -49,8 +49,8 @@ internal sealed class DnsSource(DiscoverySettings settings, TimeProvider time) :
     }
 
     /// <summary>
-    /// The host's resolver blocks its thread while the name servers are silent. On the thread pool, a few lookups would
-    /// delay Raft and the API.
+    /// The host's resolver blocks its thread while the name servers do not respond. On the thread pool, a few lookups
+    /// would delay Raft and the API.
     /// </summary>
     public static Task<IPAddress[]> AddressesOfAsync(string host) => IPAddress.TryParse(host, out var address)
         ? Task.FromResult<IPAddress[]>([address])

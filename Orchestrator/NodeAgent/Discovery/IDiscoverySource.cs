@@ -1,9 +1,9 @@
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>Lists addresses at which managers may be. None of them is trusted.</summary>
+/// <summary>Lists candidate addresses of managers. None of them is trusted.</summary>
 internal interface IDiscoverySource
 {
-    /// <summary>Safe for concurrent calls, and limited in time.</summary>
+    /// <summary>Safe for concurrent calls. Each call has a timeout.</summary>
     /// <exception cref="DiscoveryException">the source cannot be read</exception>
     Task<DiscoveredAddresses> ListAsync(CancellationToken ct);
 }
@@ -12,7 +12,7 @@ internal interface IDiscoverySource
 internal interface IManagerRegistry
 {
     /// <summary>Creates the entry, or renews its lease. Restores an entry or a lease that the store has lost.</summary>
-    /// <returns>false if the source has no registration</returns>
+    /// <returns>false if the source does not support registration</returns>
     /// <exception cref="DiscoveryException">the entry may be missing</exception>
     Task<bool> RegisterAsync(ManagerRegistration entry, CancellationToken ct);
 

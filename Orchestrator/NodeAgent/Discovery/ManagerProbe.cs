@@ -6,22 +6,22 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>Finds out who is at a discovered <c>ip:port</c>. Each failure is a <see cref="PeerException"/>.</summary>
+/// <summary>Identifies the server at a discovered <c>ip:port</c>. Failures throw <see cref="PeerException"/>.</summary>
 internal sealed class ManagerProbe(TimeProvider time)
 {
     private const int MaxResponseBytes = 4 * 1024;
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Checks for a manager certificate of the token's CA. Sends nothing of the token.</summary>
+    /// <summary>Checks for a manager certificate from the token's CA, without sending any part of the token.</summary>
     public Task VerifyAsync(string address, JoinToken token, CancellationToken ct) =>
-        LimitedAsync($"the manager at {address} did not respond in time", async limited =>
+        WithTimeoutAsync($"the manager at {address} did not respond in time", async limited =>
         {
             using var ca = await ClusterCa.FetchAsync(new Uri($"https://{address}"), token, limited);
             return await IdentifyAsync(address, ClusterConnector.ForJoining(ca, time), limited);
         }, ct);
 
-    /// <summary>The manager that the handshake proves to be there.</summary>
+    /// <summary>Returns the manager's identity from the TLS handshake.</summary>
     public static async Task<PeerIdentity> IdentifyAsync(
         string address, ClusterConnector connector, CancellationToken ct)
     {
@@ -36,7 +36,7 @@ internal sealed class ManagerProbe(TimeProvider time)
     /// relay: the managers would take the relay's address for the node's, and send its network traffic there.
     /// </summary>
     public Task<string> LeaderAsync(string address, ClusterConnector connector, CancellationToken ct) =>
-        LimitedAsync($"the manager at {address} knows no leader", async limited =>
+        WithTimeoutAsync($"the manager at {address} knows no leader", async limited =>
         {
             using var client = new HttpClient(connector.CreateHandler())
             {
@@ -58,13 +58,13 @@ internal sealed class ManagerProbe(TimeProvider time)
         },
         error.Message);
 
-    private async Task<T> LimitedAsync<T>(string late, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    private async Task<T> WithTimeoutAsync<T>(string late, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(Limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var timer = new CancellationTokenSource(ProbeTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
-            return await call(either.Token);
+            return await call(linked.Token);
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)
         {

@@ -2,16 +2,16 @@ using System.Collections.Concurrent;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>Tries a source's addresses concurrently, so that false or hanging entries cannot block true ones.</summary>
+/// <summary>Tries a source's addresses concurrently, so that wrong or hanging ones cannot block the rest.</summary>
 internal sealed class ManagerSearch(IDiscoverySource source, string url, TimeProvider time)
 {
     private const int Concurrency = 128;
     private const int MaxAddressesPerName = 16;
 
-    private readonly Chance _chance = new();
+    private readonly Chance _random = new();
 
     /// <summary>Runs one round. The first success cancels the other attempts.</summary>
-    /// <param name="attempt">gets <c>ip:port</c>, must end in limited time, and returns null on success</param>
+    /// <param name="attempt">receives <c>ip:port</c>, must have a timeout, and returns null on success</param>
     /// <returns>null on success, else the most informative failure</returns>
     public async Task<string?> RunAsync(
         Func<string, CancellationToken, Task<SearchFailure?>> attempt, CancellationToken ct)
@@ -30,7 +30,7 @@ internal sealed class ManagerSearch(IDiscoverySource source, string url, TimePro
             return $"{url} lists no managers{ignored}";
 
         // A new random order in each round: no entry is always last, and nodes spread over the managers.
-        var entries = listed.Addresses.OrderBy(_ => _chance.Next()).Take(AddressList.MaxAddresses).ToArray();
+        var entries = listed.Addresses.OrderBy(_ => _random.Next()).Take(AddressList.MaxAddresses).ToArray();
         var failures = new ConcurrentQueue<SearchFailure>();
         using var done = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var options = new ParallelOptions { MaxDegreeOfParallelism = Concurrency, CancellationToken = done.Token };

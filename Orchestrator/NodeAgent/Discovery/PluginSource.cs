@@ -68,7 +68,7 @@ internal sealed class PluginSource(DiscoverySettings settings, IPlugins plugins)
         }
     }
 
-    /// <summary>On first use: an idle worker needs no process, and the plugin may be installed later.</summary>
+    /// <summary>Starts lazily: an idle worker needs no process, and the plugin may be installed later.</summary>
     private ILocalPlugin Start()
     {
         lock (_lock)

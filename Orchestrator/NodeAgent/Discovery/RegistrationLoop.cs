@@ -13,7 +13,7 @@ internal sealed partial class RegistrationLoop(
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
     private readonly Backoff _retry = new(TimeSpan.FromSeconds(1), ttl / 3);
-    private readonly Chance _chance = new();
+    private readonly Chance _jitter = new();
     private volatile string _problem = "";
 
     /// <summary>Why the last registration failed; empty if it did not.</summary>
@@ -25,7 +25,7 @@ internal sealed partial class RegistrationLoop(
         {
             if (wanted() is { } entry)
             {
-                await KeepAsync(entry, ct);
+                await RenewAsync(entry, ct);
                 await DeregisterAsync(entry, ct);
             }
             else
@@ -35,7 +35,7 @@ internal sealed partial class RegistrationLoop(
         }
     }
 
-    private async Task KeepAsync(ManagerRegistration entry, CancellationToken ct)
+    private async Task RenewAsync(ManagerRegistration entry, CancellationToken ct)
     {
         var (failures, isRegistered) = (0, false);
         while (wanted() == entry)
@@ -49,14 +49,14 @@ internal sealed partial class RegistrationLoop(
             }
             catch (Exception e)
             {
-                // Nothing that a store sends may end the daemon.
+                // No response from a store may crash the daemon.
                 ct.ThrowIfCancellationRequested();
                 if (e.Message != _problem)
                     LogNotRegistered(e.Message);
                 (failures, isRegistered, _problem) = (failures + 1, false, e.Message);
                 start = time.GetTimestamp();
             }
-            var delay = failures == 0 ? ttl / 3 : _retry.Delay(failures, _chance.Next());
+            var delay = failures == 0 ? ttl / 3 : _retry.Delay(failures, _jitter.Next());
             while (time.GetElapsedTime(start) < delay && wanted() == entry)
                 await Task.Delay(Period, time, ct);
         }

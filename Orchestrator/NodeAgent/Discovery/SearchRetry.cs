@@ -12,7 +12,7 @@ internal sealed partial class SearchRetry(
     /// <summary>An unchanged problem is logged again after this time.</summary>
     private static readonly TimeSpan Reminder = TimeSpan.FromMinutes(10);
 
-    private readonly Chance _chance = new();
+    private readonly Chance _jitter = new();
     private volatile string _problem = "";
 
     /// <summary>Why the last round failed; empty if it did not, or while no search runs.</summary>
@@ -32,7 +32,7 @@ internal sealed partial class SearchRetry(
                 logged = time.GetTimestamp();
             }
             _problem = problem;
-            var (start, delay) = (time.GetTimestamp(), backoff.Delay(rounds, _chance.Next()));
+            var (start, delay) = (time.GetTimestamp(), backoff.Delay(rounds, _jitter.Next()));
             while (isNeeded() && time.GetElapsedTime(start) < delay)
             {
                 await Task.Delay(Period, time, ct);
@@ -45,7 +45,7 @@ internal sealed partial class SearchRetry(
         _problem = "";
     }
 
-    /// <summary>A round talks to untrusted servers. Nothing that they send may end the daemon.</summary>
+    /// <summary>A round contacts untrusted servers, whose responses must not crash the daemon.</summary>
     private async Task<string?> TryAsync(Func<CancellationToken, Task<string?>> round, CancellationToken ct)
     {
         try

@@ -2,8 +2,7 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.NodeAgent.Discovery;
 
-/// <summary>Small text files that settings name. They are read on each use, so they may appear or change later.
-/// </summary>
+/// <summary>Reads small text files named in settings, on each use, so they may appear or change later.</summary>
 internal static class SettingFile
 {
     private const int MaxBytes = 1024 * 1024;
@@ -64,7 +63,7 @@ internal static class SettingFile
         }
     }
 
-    /// <summary>Opening a named pipe would wait for a writer without a limit.</summary>
+    /// <summary>Opening a named pipe would wait indefinitely for a writer.</summary>
     private static bool IsSpecial(string path)
     {
         try

@@ -56,7 +56,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
     public async Task<JsonNode?> SendAsync(string endpoint, StoreRequest call, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(RequestTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         var certificates = new X509Certificate2Collection();
         try
         {
@@ -75,8 +75,8 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
                 request.Content = new StringContent(call.Body, Encoding.UTF8, "application/json");
             if (call.TokenHeader is not null && call.Secret is not null)
                 request.Headers.TryAddWithoutValidation(call.TokenHeader, call.Secret);
-            using var response = await client.SendAsync(request, either.Token);
-            var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(either.Token));
+            using var response = await client.SendAsync(request, linked.Token);
+            var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(linked.Token));
             if (response.StatusCode == HttpStatusCode.NotFound && call.AllowsNotFound(response))
                 return null;
             return response.IsSuccessStatusCode
@@ -106,7 +106,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
             ? Encoding.UTF8.GetString(Convert.FromBase64String(text))
             : null;
 
-    /// <summary>Like the default, but see <see cref="DnsSource.AddressesOfAsync"/>.</summary>
+    /// <summary>Like the default callback, but resolves with <see cref="DnsSource.AddressesOfAsync"/>.</summary>
     private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
     {
         var addresses = await DnsSource.AddressesOfAsync(context.DnsEndPoint.Host).WaitAsync(ct);
@@ -179,7 +179,7 @@ internal sealed class StoreHttp(DiscoverySettings settings, TimeProvider time)
     }
 }
 
-/// <summary>Not a record, whose text would show the secret.</summary>
+/// <summary>Not a record, because a record's ToString would show the secret.</summary>
 internal sealed class StoreRequest(HttpMethod method, string path, string? body = null)
 {
     public HttpMethod Method => method;

@@ -42,13 +42,13 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     }
 
     /// <summary>The node's network description has changed.</summary>
-    public void TakeNetworking() => TryReplace();
+    public void OnNetworkingChanged() => TryReplace();
 
     /// <summary>The node's pushed images have changed.</summary>
-    public void TakeImages() => TryReplace();
+    public void OnPushedImagesChanged() => TryReplace();
 
     /// <param name="reason">empty without pressure</param>
-    public void TakeMemoryPressure(string reason)
+    public void SetMemoryPressure(string reason)
     {
         _memoryPressure = reason;
         TryReplace();

@@ -21,16 +21,16 @@ internal static class EngineRelay
         }
         await using (engine)
         {
-            using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            var input = ForwardInputAsync(stream, engine, life);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            var input = ForwardInputAsync(stream, engine, stop);
             try
             {
-                await ForwardOutputAsync(engine, stream, life.Token);
+                await ForwardOutputAsync(engine, stream, stop.Token);
                 await input;
             }
             finally
             {
-                await life.CancelAsync();
+                await stop.CancelAsync();
                 await input.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -50,19 +50,19 @@ internal static class EngineRelay
         await stream.CompleteWritesAsync(ct);
     }
 
-    /// <summary>Ends the relay when the manager closes the stream, which a silent engine would not notice.</summary>
-    private static async Task ForwardInputAsync(NodeStream stream, NetworkStream engine, CancellationTokenSource life)
+    /// <summary>Ends the relay when the manager closes the stream, which an idle engine would not notice.</summary>
+    private static async Task ForwardInputAsync(NodeStream stream, NetworkStream engine, CancellationTokenSource stop)
     {
         try
         {
-            await StreamCopy.CopyAsync(stream, engine, life.Token);
+            await StreamCopy.CopyAsync(stream, engine, stop.Token);
             engine.Socket.Shutdown(SocketShutdown.Send);
         }
         catch (Exception e) when (e is IOException or SocketException)
         {
             // If only the engine has stopped reading, its response must still reach the manager.
         }
-        await stream.WaitForCloseAsync(life.Token);
-        life.CancelSoon();
+        await stream.WaitForCloseAsync(stop.Token);
+        stop.CancelSoon();
     }
 }

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Clustering;
 
 namespace Orchestrator.NodeAgent.Engines;
 
-/// <summary>Requests from the leader what a worker's Docker routes need to know.</summary>
+/// <summary>Queries the leader for the cluster's use of this engine's objects, for a worker's Docker API.</summary>
 internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimeProvider clock)
 {
     /// <returns>null if the request removes something and no leader responds</returns>

@@ -1,6 +1,9 @@
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Receives from a node's proxies the services that need a task, and keeps them for the session.</summary>
+/// <summary>
+/// Collects the demand that a node's proxies report (services that have waiting requests and need a task), until the
+/// agent's session sends it to the leader.
+/// </summary>
 /// <param name="changed">called when there is something to <see cref="Take"/></param>
 internal sealed class DemandWatch(ProxyControl control, TimeProvider time, Action changed)
 {
@@ -12,7 +15,7 @@ internal sealed class DemandWatch(ProxyControl control, TimeProvider time, Actio
     private readonly HashSet<ServiceId> _services = [];
     private long? _receivedAt;
 
-    /// <summary>A proxy probably holds requests.</summary>
+    /// <summary>A proxy probably has requests waiting.</summary>
     public bool IsUrgent
     {
         get
@@ -22,7 +25,7 @@ internal sealed class DemandWatch(ProxyControl control, TimeProvider time, Actio
         }
     }
 
-    /// <summary>Connects to those of the proxies that have no connection. For one caller.</summary>
+    /// <summary>Connects to the proxies that have no connection yet. Not thread-safe.</summary>
     /// <param name="ct">ends the connections</param>
     public async Task FollowAsync(ImmutableArray<int> proxies, CancellationToken ct)
     {

@@ -3,11 +3,11 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Derives the configuration of a node's proxy from what the node knows. Pure.</summary>
+/// <summary>Derives the configuration of a node's proxy from the node's desired network state. Pure.</summary>
 internal static class ProxyConfigs
 {
     /// <param name="before">
-    /// its services keep their virtual addresses after their last mesh port, because open connections stay at the proxy
+    /// the last configuration; its services keep their virtual addresses, because open connections stay at the proxy
     /// </param>
     internal static ProxyConfig Of(NetworkIntent desired, ProxyConfig? before = null)
     {
@@ -40,15 +40,15 @@ internal static class ProxyConfigs
     internal static bool NeedsProxy(ProxyConfig config) =>
         config.Services.Any(service => !service.Http.Routes.IsEmpty) || MeshTargets(config.Services).Any();
 
-    /// <summary>What a proxy with this configuration can serve.</summary>
+    /// <summary>The mesh traffic that can be redirected to a proxy with this configuration.</summary>
     internal static MeshDiversion DiversionOf(ProxyConfig config) =>
         new([.. MeshTargets(config.Services)], HasSocketMatch: false)
         {
             Callers = [.. config.Callers.SelectMany(caller => caller.Addresses, (caller, at) => (caller.Service, at))],
         };
 
-    /// <summary>A joining task's first call neither bypasses the mesh nor comes from an unknown caller.</summary>
-    /// <param name="mesh">as in the router's rules</param>
+    /// <summary>Whether a starting task's first call would pass through the mesh, with a known caller.</summary>
+    /// <param name="mesh">the redirection that the router's rules currently implement</param>
     internal static bool IsMeshReady(NetworkIntent desired, MeshDiversion mesh, TaskId id)
     {
         if (mesh.HasFailed || desired.Joining.GetValueOrDefault(id) is not { } joining)
@@ -77,7 +77,7 @@ internal static class ProxyConfigs
             : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSource}/{(range.IsIpv6 ? 128 : 32)}")];
     }
 
-    /// <summary>Those with a domain, and those that the mesh serves on one of the networks. Without tasks.</summary>
+    /// <summary>The services with a domain, or in the mesh on one of the networks. Their tasks are not set.</summary>
     private static ImmutableArray<ProxyService> ServicesOf(
         NetworkView view, HashSet<NetworkId> networks, HashSet<ServiceId> retained)
     {
@@ -101,7 +101,7 @@ internal static class ProxyConfigs
             where name.Address is not null && networks.Contains(name.Spec.Network)
             from service in backends.Value.ServicesOf(name)
             from port in NameBackends.MeshPortsOf(name, service)
-            from address in Both(name.Address!.Address, name.Address.Address6)
+            from address in NonEmpty(name.Address!.Address, name.Address.Address6)
             select (service.Id, Alias: new MeshAlias
             {
                 Address = address, Port = port.Port, TargetPort = port.TargetPort, BySource = name.Spec.BySource,
@@ -116,7 +116,7 @@ internal static class ProxyConfigs
             return services;
         var current = MeshTargets(services).ToHashSet();
         var addresses = view.Names.Values.Select(name => name.Address).OfType<NetworkAddress>()
-            .SelectMany(address => Both(address.Address, address.Address6)).ToHashSet();
+            .SelectMany(address => NonEmpty(address.Address, address.Address6)).ToHashSet();
         var former = (
             from service in before.Services
             from alias in service.Aliases
@@ -129,7 +129,7 @@ internal static class ProxyConfigs
         from service in services
         from target in service.VirtualAddresses
             .SelectMany(_ => service.Http.MeshPorts, (address, port) => new MeshTarget(address, port))
-            .Concat(service.Aliases.Where(one => !one.IsFormer).Select(one => new MeshTarget(one.Address, one.Port)))
+            .Concat(service.Aliases.Where(a => !a.IsFormer).Select(a => new MeshTarget(a.Address, a.Port)))
         select target;
 
     private static ImmutableArray<ProxyNetwork> NetworksOf(NetworkIntent desired)
@@ -168,7 +168,7 @@ internal static class ProxyConfigs
         VirtualAddresses =
         [
             .. service.Endpoints.Where(endpoint => networks.Contains(endpoint.Network))
-                .SelectMany(endpoint => Both(endpoint.Address, endpoint.Address6)),
+                .SelectMany(endpoint => NonEmpty(endpoint.Address, endpoint.Address6)),
         ],
         Policy = service.Policy,
         BySource = service.BySource,
@@ -187,7 +187,7 @@ internal static class ProxyConfigs
         IsRemote = task.Node != view.Self,
     };
 
-    /// <summary>Also the tasks that are starting or stopping, and those of a removed service.</summary>
+    /// <summary>Includes the tasks that are starting or stopping, and those of a removed service.</summary>
     private static IEnumerable<ProxyCaller> CallersOf(NetworkView view) =>
         from task in view.Tasks.Values
         where IsCaller(task, view)
@@ -203,8 +203,8 @@ internal static class ProxyConfigs
     private static bool IsCaller(RoutedTask task, NetworkView view) => task.Node == view.Self && !task.IsGuest;
 
     private static IEnumerable<string> AddressesOf(RoutedTask task) =>
-        task.Addresses.SelectMany(address => Both(address.Address, address.Address6));
+        task.Addresses.SelectMany(address => NonEmpty(address.Address, address.Address6));
 
-    private static IEnumerable<string> Both(string address, string address6) =>
+    private static IEnumerable<string> NonEmpty(string address, string address6) =>
         new[] { address, address6 }.Where(text => text.Length > 0);
 }

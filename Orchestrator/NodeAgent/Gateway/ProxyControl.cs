@@ -23,7 +23,8 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
     public Task<ProxyReport?> SendAsync(int pid, ProxyRequest request, CancellationToken ct) =>
         SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, ct);
 
-    /// <summary>Completes when cancelled, when the proxy exits, or at once if it is too old to hold requests.</summary>
+    /// <summary>Receives the services that need a task. Completes on cancellation or when the proxy exits, and at once
+    /// if the proxy is too old to queue requests.</summary>
     public async Task WatchDemandAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
@@ -47,14 +48,14 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
     private async Task<ProxyReport?> SendAsync(string path, ProxyRequest request, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(Limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), either.Token);
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), linked.Token);
             await using var stream = new NetworkStream(socket);
-            await FrameStream.WriteFrameAsync(stream, request, either.Token);
-            return await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, either.Token);
+            await FrameStream.WriteFrameAsync(stream, request, linked.Token);
+            return await FrameStream.ReadFrameAsync<ProxyReport>(stream, ProxyFiles.MaxFrameBytes, linked.Token);
         }
         catch (Exception e) when (e is IOException or SocketException)
         {

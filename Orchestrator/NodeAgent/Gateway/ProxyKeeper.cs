@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>The daemon's side of the proxy: runs one while the node needs it, and keeps it configured.</summary>
-/// <param name="router">path of the router's namespace</param>
+/// <summary>Reconciles the node's proxy process: runs one while the node needs it, and keeps it configured.</summary>
+/// <param name="router">the path of the network namespace in which the node routes overlay traffic</param>
 internal sealed partial class ProxyKeeper(
     NetworkPrograms programs, NodeNetworkSettings settings, string router, TimeProvider time, ILogger logger)
     : IDisposable
@@ -19,14 +19,14 @@ internal sealed partial class ProxyKeeper(
     private static readonly TimeSpan ExitLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>For a load balancer to stop sending requests.</summary>
+    /// <summary>The longest wait for a load balancer to stop sending requests.</summary>
     private static readonly TimeSpan LoadBalancerLimit = TimeSpan.FromSeconds(45);
 
     private readonly string _directory = settings.ProxyDirectory;
     private readonly string _configFile = Path.Combine(settings.ProxyDirectory, ProxyFiles.Config);
     private readonly ProxyLauncher _launcher = new(settings.ProxyDirectory, time);
     private readonly ProxyControl _control = new(settings.ProxyDirectory, time);
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _applyLock = new(1);
 
     private readonly SocketMatchProbe _socketMatch =
         new(ct => ProxyRules.ProbeSocketMatchAsync(programs, settings.HasIpv6, ct), time, logger);
@@ -43,7 +43,7 @@ internal sealed partial class ProxyKeeper(
     private volatile string _error = "";
     private volatile bool _isShuttingDown;
 
-    /// <summary>The same object until the router's rules must change or a waiting task may start.</summary>
+    /// <summary>Stays the same object until the router's rules must change or a waiting task may start.</summary>
     internal MeshDiversion Mesh => _mesh;
 
     /// <inheritdoc cref="NodeNetworking.ProxyError"/>
@@ -52,13 +52,13 @@ internal sealed partial class ProxyKeeper(
     /// <summary>A proxy is wanted or still drains, so <see cref="ApplyAsync"/> must be repeated.</summary>
     internal bool IsActive => _error.Length > 0 || Directory.Exists(_directory);
 
-    /// <summary>The process ids of the proxies as of the last configuration; empty unless they hold requests.</summary>
+    /// <summary>The proxies' process ids; empty unless a service holds (queues) requests that find no task.</summary>
     internal ImmutableArray<int> Holding { get; private set; } = [];
 
     /// <inheritdoc cref="NodeNetworking.FailingRoutes"/>
     internal ImmutableArray<string> FailingRoutes { get; private set; } = [];
 
-    /// <summary>The leader keeps the configuration up to date. Set it before <see cref="ApplyAsync"/>.</summary>
+    /// <summary>Whether the node is connected to the leader. Set it before <see cref="ApplyAsync"/>.</summary>
     internal bool IsConnected { get; set; }
 
     private NodeContact Contact
@@ -104,15 +104,15 @@ internal sealed partial class ProxyKeeper(
     /// <summary>
     /// When it returns, every proxy has applied the configuration or was killed. Failures go to <see cref="Error"/>.
     /// </summary>
-    /// <param name="desired">its routes are in the kernel already</param>
+    /// <param name="desired">the desired state, whose routes are already in the kernel</param>
     internal async Task ApplyAsync(NetworkIntent desired, CancellationToken ct)
     {
-        await _turn.WaitAsync(ct);
+        await _applyLock.WaitAsync(ct);
         try
         {
             if (!_isRemoved)
                 Report(await ReconcileAsync(desired, ct));
-            Holding = _config.Services.Any(one => one.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
+            Holding = _config.Services.Any(row => row.Http.Hold is not null) ? ProxyProcesses.In(_directory) : [];
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
@@ -122,14 +122,14 @@ internal sealed partial class ProxyKeeper(
         }
         finally
         {
-            _turn.Release();
+            _applyLock.Release();
         }
     }
 
     /// <summary>The node leaves its cluster: kills all proxies and removes their files.</summary>
     internal async Task RemoveAsync(CancellationToken ct)
     {
-        await _turn.WaitAsync(ct);
+        await _applyLock.WaitAsync(ct);
         try
         {
             _isRemoved = true;
@@ -137,11 +137,11 @@ internal sealed partial class ProxyKeeper(
         }
         finally
         {
-            _turn.Release();
+            _applyLock.Release();
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _applyLock.Dispose();
 
     /// <returns>the error to report</returns>
     private async Task<string> ReconcileAsync(NetworkIntent desired, CancellationToken ct)
@@ -192,7 +192,7 @@ internal sealed partial class ProxyKeeper(
         ImmutableArray<ProxyReport> reports;
         try
         {
-            // First: a proxy that starts now reads the file after it has opened its socket, so it misses nothing.
+            // Written first: a starting proxy reads the file after it has opened its socket, so it misses nothing.
             DurableFile.Replace(_configFile, _bytes);
         }
         finally

@@ -49,7 +49,7 @@ internal sealed record ProxyLaunch(string Binary, string Router, ImmutableArray<
             ? new ProxyLaunch(binary, router, [.. arguments])
             : null;
 
-    /// <summary>Changes with the binary, the router and the arguments. A proxy with another one is replaced.</summary>
+    /// <summary>Changes with the binary, the router and the arguments. The proxy is replaced when it does.</summary>
     internal string Fingerprint() =>
         $"{StableHash.Of($"{FileStamp.Of(Binary)} {FileStamp.Of(Router)?.Inode} {Text()}"):x16}";
 

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 internal sealed class ProxyLauncher(string directory, TimeProvider time)
 {
     /// <summary>Longer than a start may take.</summary>
-    private static readonly TimeSpan LockLimit = TimeSpan.FromSeconds(40);
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan LockRetry = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Exists while a proxy is wanted.</summary>
@@ -28,7 +28,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     /// <exception cref="NetworkException">the helper does not release the lock</exception>
     internal async Task<ProxyRecord> EnsureAsync(ProxyLaunch launch, CancellationToken ct)
     {
-        await using var held = await LockAsync(ct);
+        await using var fileLock = await LockAsync(ct);
         launch.Save(_launchFile);
         return await StartIfNeededAsync(launch);
     }
@@ -39,18 +39,18 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
     {
         if (ProxyProcesses.IsRunning(ProxyRecord.Load(_recordFile).Pid, directory))
             return;
-        await using var held = await LockAsync(ct);
+        await using var fileLock = await LockAsync(ct);
         if (ProxyLaunch.Load(_launchFile) is { } launch)
             await StartIfNeededAsync(launch);
     }
 
-    /// <summary>Tells all proxies to drain, and removes the directory once they have exited.</summary>
-    /// <param name="kills">end their connections at once</param>
+    /// <summary>Signals all proxies to drain, and removes the directory once they have exited.</summary>
+    /// <param name="kills">kill them instead, which ends their connections at once</param>
     internal async Task StopAsync(bool kills, CancellationToken ct)
     {
         if (!Directory.Exists(directory))
             return;
-        await using var held = await LockAsync(ct);
+        await using var fileLock = await LockAsync(ct);
         File.Delete(_launchFile);
         File.Delete(_recordFile);
         var running = ProxyProcesses.In(directory);
@@ -79,7 +79,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
             record = await StartAsync(launch, fingerprint, record);
         }
 
-        // Only now that the current one listens. This also covers a proxy whose parent died before recording it.
+        // Older proxies drain only once the current one listens. This covers one that its parent never recorded.
         if (record.Pid != 0)
             foreach (var pid in ProxyProcesses.In(directory).Remove(record.Pid))
                 DetachedProgram.Terminate(pid);
@@ -114,7 +114,7 @@ internal sealed class ProxyLauncher(string directory, TimeProvider time)
             }
             catch (IOException e) when (e is not DirectoryNotFoundException)
             {
-                if (time.GetElapsedTime(start) > LockLimit)
+                if (time.GetElapsedTime(start) > LockTimeout)
                     throw new NetworkException($"cannot lock the proxy's directory: {e.Message}", e);
                 await Task.Delay(LockRetry, time, ct);
             }

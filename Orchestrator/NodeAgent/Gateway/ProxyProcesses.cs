@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <summary>Finds the running proxies of a runtime directory by their control sockets.</summary>
 internal static class ProxyProcesses
 {
-    /// <summary>Also removes the sockets of those that have exited, which have no permission to do so.</summary>
+    /// <summary>Also removes the sockets of exited proxies, which lack the permission to do so themselves.</summary>
     internal static ImmutableArray<int> In(string directory)
     {
         var running = ImmutableArray.CreateBuilder<int>();

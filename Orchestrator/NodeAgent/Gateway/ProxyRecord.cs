@@ -6,12 +6,12 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <summary>The current proxy and its recent failures. The daemon and the network helper share it in a file.</summary>
 /// <param name="Pid">0 if none runs</param>
 /// <param name="Fingerprint">see <see cref="ProxyLaunch.Fingerprint"/></param>
-/// <param name="AttemptedAt">of the last start, since the host's boot</param>
+/// <param name="AttemptedAt">the time of the last start, measured from the host's boot</param>
 /// <param name="Failures">consecutive starts that failed or were followed by an early exit</param>
 /// <param name="Error">empty unless the proxy needs the user's attention</param>
 internal sealed record ProxyRecord(int Pid, string Fingerprint, TimeSpan AttemptedAt, int Failures, string Error)
 {
-    /// <summary>So many failures are a crash loop.</summary>
+    /// <summary>This many consecutive failures count as a crash loop.</summary>
     private const int LoopFailures = 3;
 
     /// <summary>One page, so that a write is atomic.</summary>

@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 internal readonly record struct MeshTarget(string Address, int Port);
 
 /// <summary>The mesh connections that the router may send to the proxy.</summary>
-/// <param name="Targets">those that the proxy already knows</param>
+/// <param name="Targets">the targets that are already in the proxy's configuration</param>
 /// <param name="HasSocketMatch">the kernel can skip the proxy while it does not listen</param>
 internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool HasSocketMatch)
 {
@@ -19,11 +19,11 @@ internal sealed record MeshDiversion(ImmutableHashSet<MeshTarget> Targets, bool 
     /// <summary>The proxy does not start, so new tasks must not wait for it.</summary>
     internal bool HasFailed { get; init; }
 
-    /// <summary>The addresses of local tasks that the proxy already knows, each with its service.</summary>
+    /// <summary>The addresses of local tasks that are already in the proxy's configuration, by service.</summary>
     internal ImmutableHashSet<(ServiceId Service, string Address)> Callers { get; init; } = [];
 }
 
-/// <summary>The router's rules that lead to the proxy.</summary>
+/// <summary>The nftables rules that redirect traffic to the proxy, in the node's router network namespace.</summary>
 internal static class ProxyRules
 {
     /// <summary>The ports of the proxy's listeners in the router.</summary>

@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Notices that a package update has replaced a shared library of the proxy, such as OpenSSL.</summary>
+/// <summary>Detects that a package update has replaced a shared library of the proxy, such as OpenSSL.</summary>
 internal sealed class ReplacedLibraries(TimeProvider time)
 {
     private const string Deleted = " (deleted)";
@@ -11,7 +11,7 @@ internal sealed class ReplacedLibraries(TimeProvider time)
 
     private long? _checkedAt;
 
-    /// <summary>The files for which a proxy was last replaced, so that a wrong finding causes no loop.</summary>
+    /// <summary>The files for which a proxy was last replaced, so that a false positive causes no loop.</summary>
     private string _handled = "";
 
     /// <returns>true once for each update</returns>

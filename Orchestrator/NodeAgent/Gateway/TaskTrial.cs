@@ -2,7 +2,8 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Keeps a ready task in the starting state for its <see cref="Assignment.Trial"/>. Pure.</summary>
+/// <summary>Keeps a ready task in the starting state, without traffic, until it has survived the period
+/// <see cref="Assignment.Trial"/>. Pure.</summary>
 internal static class TaskTrial
 {
     public static TaskStatus Apply(TaskRecord task, TaskStatus status, DateTimeOffset now)

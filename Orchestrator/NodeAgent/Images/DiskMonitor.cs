@@ -41,7 +41,7 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
 
     /// <summary>Whether this many more bytes fit without making the disk count as full.</summary>
     public bool HasRoom(string directory, long bytes) =>
-        Read(directory) is not { } space || space.FreeBytes - bytes >= options.MinFreeDisk.BytesOf(space.TotalBytes);
+        Read(directory) is not { } disk || disk.FreeBytes - bytes >= options.MinFreeDisk.BytesOf(disk.TotalBytes);
 
     private string FindShortage(
         IEnumerable<MountedDisk> disks, FreeSpaceThreshold threshold, long inodeFactor, bool wasShort)
@@ -51,14 +51,14 @@ internal sealed class DiskMonitor(AgentOptions options, Func<IEnumerable<string>
         var margin = wasShort ? Recovery : 1;
         foreach (var (path, name) in disks)
         {
-            if (Read(path) is not { } space)
+            if (Read(path) is not { } disk)
                 continue;
-            var bytes = threshold.BytesOf(space.TotalBytes);
-            if (space.FreeBytes < bytes * margin)
+            var bytes = threshold.BytesOf(disk.TotalBytes);
+            if (disk.FreeBytes < bytes * margin)
                 return $"free space at {name} fell below {Amounts.OfBytes(bytes)}";
-            var inodes = Math.Min(FullInodes, space.TotalInodes / 100) * inodeFactor;
+            var inodes = Math.Min(FullInodes, disk.TotalInodes / 100) * inodeFactor;
             // A file system without an inode limit may report an unsigned count that is negative as a long.
-            if (inodes > 0 && space.FreeInodes >= 0 && space.FreeInodes < inodes * margin)
+            if (inodes > 0 && disk.FreeInodes >= 0 && disk.FreeInodes < inodes * margin)
                 return $"free inodes at {name} fell below {inodes}";
         }
         return "";

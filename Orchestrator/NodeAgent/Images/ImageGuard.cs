@@ -4,8 +4,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Images;
 
-/// <summary>Protects the pushed images that the cluster needs, and notices those that were removed anyway.</summary>
-/// <param name="readUse">asks the leader; returns null if none responds</param>
+/// <summary>Protects the pushed images that the cluster needs from a prune, and detects removed ones.</summary>
+/// <param name="readUse">queries the leader; returns null if no leader responds</param>
 internal sealed partial class ImageGuard(
     AgentContext agent, NodeStorage storage, Func<EngineUseRequest, CancellationToken, Task<EngineUse?>> readUse)
 {
@@ -22,7 +22,7 @@ internal sealed partial class ImageGuard(
         _changed.Set();
     }
 
-    /// <summary>Until cancelled. A node without pushed images sends no request.</summary>
+    /// <summary>Runs until cancelled. A node without pushed images sends no request.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var images = storage.Images;

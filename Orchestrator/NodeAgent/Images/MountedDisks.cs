@@ -3,8 +3,8 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Images;
 
-/// <param name="Path">by which the daemon reaches it</param>
-/// <param name="Name">for messages</param>
+/// <param name="Path">the path through which the daemon reaches the disk</param>
+/// <param name="Name">the name in messages</param>
 internal readonly record struct MountedDisk(string Path, string Name);
 
 /// <summary>The local file systems that running tasks write to through volumes and bind mounts.</summary>

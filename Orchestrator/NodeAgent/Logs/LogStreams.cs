@@ -91,13 +91,13 @@ internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners
 }
 
 /// <summary>One HTTP call that carries the lines of one log request.</summary>
-/// <param name="reader">null when too many are open already</param>
+/// <param name="reader">null if too many streams are already open</param>
 internal sealed class LogCall(
     LogRequest request, ManagerConnection connection, TaskLogReader? reader, TimeProvider clock)
 {
     public string RequestId => request.RequestId;
 
-    /// <summary>Until the logs end or the manager ends the call.</summary>
+    /// <summary>Runs until the logs end or the manager ends the call.</summary>
     public async Task RunAsync(DateTimeOffset now, CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);
@@ -129,7 +129,7 @@ internal sealed class LogCall(
 
         Task WriteAsync(Stream stream, CancellationToken until) => LogSender.SendAsync(
             stream, new LogStreamRequest { Tasks = request.Tasks, Options = request.Options },
-            (task, lines, life) => ReadAsync(task, lines, now, life), clock, until);
+            (task, lines, token) => ReadAsync(task, lines, now, token), clock, until);
     }
 
     private async Task ReadAsync(TaskId task, ChannelWriter<LogLine> lines, DateTimeOffset now, CancellationToken ct)

@@ -7,11 +7,10 @@ namespace Orchestrator.NodeAgent.Logs;
 /// <summary>Reads the log of one of a task's containers, and follows it through its restarts.</summary>
 internal sealed class MemberLogReader(AgentContext agent, RunnerTable runners)
 {
-    /// <summary>Only while a followed container does not run. A check needs no runtime call.</summary>
+    /// <summary>Polls only while a followed container is not running. A check needs no runtime call.</summary>
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>A runtime ends the log of a container that has not started, and init containers can take long.
-    /// </summary>
+    /// <summary>A runtime ends the log of an unstarted container at once, and init containers can take long.</summary>
     public async Task WaitForMainAsync(TaskId task, CancellationToken ct)
     {
         while (runners.Find(task)?.View is { } view && !view.Task.Status.State.IsTerminal()
@@ -26,7 +25,7 @@ internal sealed class MemberLogReader(AgentContext agent, RunnerTable runners)
         var (found, read) = (false, (PodContainerStatus?)null);
         while (runners.Find(task)?.View.Task.Status is { } taskStatus)
         {
-            var status = taskStatus.Containers.FirstOrDefault(one => one.Name == name);
+            var status = taskStatus.Containers.FirstOrDefault(member => member.Name == name);
             if (status is { State: not PodContainerState.Waiting, ContainerId.Length: > 0 } && status != read
                 && await agent.Runtime.InspectAsync(status.ContainerId, ct) is { } container)
             {
@@ -70,7 +69,7 @@ internal sealed class MemberLogReader(AgentContext agent, RunnerTable runners)
             if (line.Stream != LogStream.System && !(since > line.Timestamp))
                 since = line.Timestamp.AddTicks(1);
         }
-        // A restarted container still has its earlier lines, also those that the tail left out.
+        // A restarted container still has its earlier lines, including those that the tail option skipped.
         return options with { Tail = -1, Since = since ?? (options.Tail < 0 ? null : began) };
     }
 }

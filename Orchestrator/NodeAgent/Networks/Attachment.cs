@@ -18,12 +18,12 @@ public sealed record Attachment
 
     public required IPAddress Gateway { get; init; }
 
-    /// <summary>Number of the network.</summary>
+    /// <summary>The network's cluster-wide number.</summary>
     public required int Network { get; init; }
 
     public required IPNetwork Subnet { get; init; }
 
-    /// <summary>Those that the network had when the task was prepared; see <see cref="ExtraRoutes"/>.</summary>
+    /// <summary>The network's extra subnets when the task was prepared; see <see cref="ExtraRoutes"/>.</summary>
     public ImmutableArray<IPNetwork> ExtraSubnets { get; init; } = [];
 
     public int Mtu { get; init; }

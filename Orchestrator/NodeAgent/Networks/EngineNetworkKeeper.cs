@@ -10,8 +10,7 @@ internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetwo
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>Batches the syncs that only repair, which would otherwise slow the engine while it starts tasks.
-    /// </summary>
+    /// <summary>Batches repair-only syncs, which would otherwise slow the engine while it starts tasks.</summary>
     private static readonly TimeSpan RepairDelay = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _log = agent.Loggers.For("Agents.EngineNetworkKeeper");

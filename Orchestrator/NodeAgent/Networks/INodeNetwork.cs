@@ -12,7 +12,7 @@ public interface INodeNetwork
     /// <summary>The number of the last <see cref="NetworkSet"/> that was applied, with all earlier ones.</summary>
     ulong InForce { get; }
 
-    /// <summary>Called when <see cref="Description"/> or <see cref="InForce"/> changes, or there is demand.</summary>
+    /// <summary>Called when <see cref="Description"/> or <see cref="InForce"/> changes, or a task is needed.</summary>
     Action Changed { get; set; }
 
     /// <returns>the services for an <see cref="ActivationRequest"/> that proxies reported since the last call</returns>
@@ -37,7 +37,7 @@ public interface INodeNetwork
     Task<PreparedNetworks> PrepareAsync(TaskNetworks task, CancellationToken ct);
 
     /// <summary>Connects a process's network namespace to the networks.</summary>
-    /// <param name="pid">of a process in that namespace</param>
+    /// <param name="pid">the id of a process in that namespace</param>
     /// <param name="attachments">texts of <see cref="Attachment"/></param>
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     Task JoinAsync(TaskId task, int pid, ImmutableArray<string> attachments, CancellationToken ct);
@@ -49,7 +49,7 @@ public interface INodeNetwork
     /// <exception cref="NetworkException">the endpoints cannot be listed</exception>
     Task<ImmutableArray<string>> EndpointsAsync(CancellationToken ct);
 
-    /// <summary>The host shuts down: completes when load balancers send it no more requests, or soon after.</summary>
+    /// <summary>For a host shutdown: completes when load balancers stop sending requests, or on a timeout.</summary>
     Task LeaveLoadBalancersAsync(CancellationToken ct);
 
     /// <summary>Removes all network configuration, when the host leaves the cluster.</summary>
@@ -60,16 +60,16 @@ public interface INodeNetwork
 /// <param name="Dns">the service's DNS settings, in addition to cluster DNS</param>
 public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> Networks, DnsConfig? Dns)
 {
-    /// <summary>An attached container; <see cref="Task"/> is the id of its endpoint.</summary>
+    /// <summary>A standalone container, not a task; <see cref="Task"/> is the id of its endpoint.</summary>
     public bool IsGuest { get; init; }
 
-    /// <summary>Null for an attached container.</summary>
+    /// <summary>Null for a standalone container.</summary>
     public ServiceId? Service { get; init; }
 }
 
 /// <summary>A task's network settings for the runtime.</summary>
 /// <param name="Attachments">
-/// texts of <see cref="Attachment"/> in the order of the task's networks; empty for one that the engine carries itself
+/// texts of <see cref="Attachment"/> in the order of the task's networks; empty for one that the engine manages itself
 /// </param>
 /// <param name="ResolverFile">
 /// the task's <c>/etc/resolv.conf</c>; empty if the task joins only the engine's networks

@@ -27,7 +27,7 @@ internal sealed class KnownNetworks
 }
 
 /// <param name="Networks">by id</param>
-/// <param name="Guests">this node's attached containers, by endpoint</param>
+/// <param name="Guests">this node's attached standalone containers, by endpoint id</param>
 internal sealed record ReceivedNetworks(
     ImmutableSortedDictionary<string, RoutedNetwork> Networks, ImmutableSortedDictionary<string, RoutedTask> Guests)
 {

@@ -14,7 +14,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
     private readonly Lock _gate = new();
     private ImmutableArray<PublishedTask> _published = [];
 
-    /// <summary>The task has a network namespace of its own with addresses that other nodes know.</summary>
+    /// <summary>The task has its own network namespace, with addresses that other nodes can reach.</summary>
     public static bool HasOverlayAddress(Assignment task) => task.Networks.Any(joined => joined.Address.Length > 0);
 
     /// <summary>Whether the task may receive connections.</summary>
@@ -27,7 +27,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
             ? container with { Ports = NumbersOf(task) }
             : container;
 
-    /// <summary>Call when a task has changed.</summary>
+    /// <summary>Publishes the current ports. Call it when a task has changed.</summary>
     public void Look()
     {
         lock (_gate)
@@ -40,7 +40,7 @@ internal sealed class LocalPorts(INodeNetwork network, Func<ImmutableArray<TaskR
         }
     }
 
-    /// <summary>As with ports that an engine binds: from the start of the container to its end.</summary>
+    /// <summary>Like ports that an engine binds, they are published while the container starts or runs.</summary>
     private bool IsPublished(TaskRecord task) =>
         task.Status is { Ports.IsEmpty: false, State: TaskState.Starting or TaskState.Running }
         && (HasOverlayAddress(task.Assignment) || NeedsLoopbackRule(task));

@@ -2,7 +2,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>Finds the services and tasks that service names lead to. Pure.</summary>
+/// <summary>Finds the backends of service names, which correspond to Kubernetes Services. Pure.</summary>
 internal sealed class NameBackends(NetworkView view)
 {
     private readonly ILookup<string, RoutedService> _services = view.Services.Values.ToLookup(
@@ -10,8 +10,7 @@ internal sealed class NameBackends(NetworkView view)
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <summary>The services that are listed as a whole. The mesh cannot choose a slot, so it serves only these.
-    /// </summary>
+    /// <summary>The services that are listed without a slot. The mesh serves only these, not single slots.</summary>
     public IEnumerable<RoutedService> ServicesOf(RoutedName name) =>
         name.Spec.Services.Where(entry => !SlotTargets.HasSlot(entry)).SelectMany(entry => Find(name, entry));
 

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks;
 
-/// <summary>Checks whether a host supports networks, without changing its configuration.</summary>
+/// <summary>Checks whether a host supports overlay networks, without changing its configuration.</summary>
 internal static class NetworkAbility
 {
     /// <summary>Tries every kernel feature that a router needs, in a temporary namespace.</summary>

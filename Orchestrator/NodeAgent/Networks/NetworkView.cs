@@ -68,8 +68,7 @@ internal sealed record NetworkView
         };
     }
 
-    /// <summary>No manager will report that a replacement is ready, so it gets the traffic that no other task takes.
-    /// </summary>
+    /// <summary>Routes to replacement tasks that are taking over, since no manager will report them as ready.</summary>
     /// <returns>null if nothing changes</returns>
     internal NetworkView? WithoutManagers()
     {

@@ -45,7 +45,7 @@ internal sealed partial class NetworkWork : IDisposable
 
     /// <summary>The error for a port that is published on one host address.</summary>
     private static readonly string LimitReached =
-        $"(limit reached: ports can be published on at most {OverlayAddresses.MostEntries} addresses of a host)";
+        $"(limit reached: ports can be published on at most {OverlayAddresses.EntryLimit} addresses of a host)";
 
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
@@ -96,7 +96,7 @@ internal sealed partial class NetworkWork : IDisposable
     {
         (_programs, _settings, _logger) = (programs, settings, logger);
         _firewall = new HostFirewall(programs, settings);
-        _guard = new PortGuard(settings.HostSpace);
+        _guard = new PortGuard(settings.HostNetns);
         _router = new Router(programs, settings, netns);
         _tunnel = new Tunnel(programs, settings);
         _uplink = new Uplink(programs, settings, netns.Path);
@@ -109,8 +109,8 @@ internal sealed partial class NetworkWork : IDisposable
         _flows = new ClientFlows(programs, netns.Path, settings.ResetDelay, TimeProvider.System);
         _udpFlows = new HostUdpFlows(programs, settings);
         _extraRoutes = new ExtraRoutes(programs, netns.Path);
-        _routingChanges = NetlinkMonitor.ForRouting(settings.HostSpace);
-        _ruleChanges = NetlinkMonitor.ForNftables(settings.HostSpace);
+        _routingChanges = NetlinkMonitor.ForRouting(settings.HostNetns);
+        _ruleChanges = NetlinkMonitor.ForNftables(settings.HostNetns);
         Connector = new Connector(programs, netns.Path, Environment.ProcessId);
         Policies = new PolicyEnforcer(programs, netns.Path, logger);
         Proxy = new ProxyKeeper(programs, settings, netns.Path, TimeProvider.System, logger);
@@ -146,7 +146,7 @@ internal sealed partial class NetworkWork : IDisposable
     internal static async Task<NetworkWork> CreateAsync(
         NetworkPrograms programs, NodeNetworkSettings settings, ILogger logger, CancellationToken ct)
     {
-        var netns = await RouterNamespace.FindAsync(programs, settings.HostSpace, ct);
+        var netns = await RouterNamespace.FindAsync(programs, settings.HostNetns, ct);
         var work = new NetworkWork(programs, settings, netns, logger);
         await work.Proxy.AdoptAsync(ct);
         return work;
@@ -236,7 +236,7 @@ internal sealed partial class NetworkWork : IDisposable
         await _firewall.CloseAsync(ct);
         await new HostForwarding(_programs, _settings).RestoreAsync(ct);
         await _programs.RunAsync(
-            _settings.HostSpace, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
+            _settings.HostNetns, Nft, $"add table {HostRules.Table}\ndelete table {HostRules.Table}\n", ct);
         File.Delete(_settings.NamesFile);
         if (Directory.Exists(_settings.Directory))
             Directory.Delete(_settings.Directory, recursive: true);
@@ -271,7 +271,7 @@ internal sealed partial class NetworkWork : IDisposable
             throw new NetworkException("the managers have not sent this node's address yet");
         var devices = await DevicesAsync(ct);
         var (mtu, taskMtu) = MtusOf(
-            await UnderlayMtu.ReadAsync(_programs, _settings.HostSpace, view, address, devices, ct), view, address);
+            await UnderlayMtu.ReadAsync(_programs, _settings.HostNetns, view, address, devices, ct), view, address);
 
         // Behind NAT, no device has the address.
         var local = devices.Any(device => device.Addresses.Contains(address)) ? address : null;
@@ -287,13 +287,13 @@ internal sealed partial class NetworkWork : IDisposable
         }
         await _tunnel.ApplyAsync(view, address, mtu, devices, ct);
         if (seen.IsUp && _link is not null)
-            await _router.KeepHostAsync(ct);
+            await _router.RepairHostAsync(ct);
         else
             await _router.MakeAsync(seen.Stands, ct);
         var uplink = seen.Stands ? devices.FirstOrDefault(device => device.Name == "sn0") : null;
         await _uplink.ApplyAsync(uplink?.Addresses ?? [], ct);
         if (!linked)
-            await _router.MakeLinkAsync(link, ct);
+            await _router.CreateLinkAsync(link, ct);
         else if (seen.Link != $"{link}")
             await _router.ResizeLinkAsync(link, ct);
         if (!seen.Stands || !linked)
@@ -316,14 +316,14 @@ internal sealed partial class NetworkWork : IDisposable
     }
 
     private async Task<ImmutableArray<HostDevice>> DevicesAsync(CancellationToken ct) =>
-        HostDevice.Read(await _programs.RunAsync(_settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct));
+        HostDevice.Read(await _programs.RunAsync(_settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct));
 
     /// <summary>Adds routes first, then the rules that use them, and removes unused routes last.</summary>
     private async Task RouteAsync(NetworkIntent intent, bool fullCheck, Action routed, CancellationToken ct)
     {
         var mesh = Proxy.Mesh;
         var wanted = RouterState.Of(intent.View, intent.Networks, _local.Ports, _settings.HasIpv6, mesh);
-        var before = _state is null ? await _router.RemainsAsync(ct) : new RouterRemains([], _state.Links);
+        var before = _state is null ? await _router.ListLeftoversAsync(ct) : new RouterRemains([], _state.Links);
         var redirected = wanted.KeepFormerRoutes(before.Links);
         var change = _state is null
             ? RouterChange.FromScratch(before.Chains, before.Links, wanted)
@@ -467,7 +467,7 @@ internal sealed partial class NetworkWork : IDisposable
             intent.View.Proxy, ProxyRules.GatewayPorts(intent.View), _uplink.Range4, _uplink.Range6);
         if (rules == _hostRules && _hostListing.Length > 0 && (!repair || await ListAsync(ct) == _hostListing))
             return;
-        await _programs.RunAsync(_settings.HostSpace, Nft, rules, ct);
+        await _programs.RunAsync(_settings.HostNetns, Nft, rules, ct);
         if (_hostListing.Length > 0 && rules == _hostRules)
             RulesPutBack(_logger);
         try
@@ -499,7 +499,7 @@ internal sealed partial class NetworkWork : IDisposable
         try
         {
             return await _programs.RunAsync(
-                _settings.HostSpace, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct);
+                _settings.HostNetns, ["nft", "list", "table", .. HostRules.Table.Split(' ')], "", ct);
         }
         catch (NetworkException)
         {

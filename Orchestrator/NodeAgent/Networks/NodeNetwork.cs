@@ -78,7 +78,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         {
             DataAddress = settings.DataAddress,
             Error = NetworkAbility.Words(Environment.IsPrivilegedProcess, ProgramFiles.Has),
-            Routes = HostRoutes.Read(settings.HostSpace),
+            Routes = HostRoutes.Read(settings.HostNetns),
             SupportsExtraSubnets = true,
         };
     }
@@ -316,7 +316,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>A task may resume before any manager has reached this daemon. The router outlives a daemon.</summary>
     private async Task<Connector> FindConnectorAsync(CancellationToken ct)
     {
-        var router = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
+        var router = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
         return File.Exists(router.Path)
             ? new Connector(_programs, router.Path, Environment.ProcessId)
             : throw new NetworkException("the networks of this host are not ready yet");
@@ -387,7 +387,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     private async Task MaintenanceLoopAsync(CancellationToken ct)
     {
         var (failures, checkedAt) = (0, _time.GetTimestamp());
-        using var routingChanges = NetlinkMonitor.ForRouting(_settings.HostSpace);
+        using var routingChanges = NetlinkMonitor.ForRouting(_settings.HostNetns);
         DescribeRoutes();
         while (true)
         {
@@ -435,7 +435,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private void DescribeRoutes()
     {
-        var routes = HostRoutes.Read(_settings.HostSpace);
+        var routes = HostRoutes.Read(_settings.HostNetns);
         Describe(before => before.Routes.SequenceEqual(routes) ? before : before with { Routes = routes });
     }
 
@@ -490,7 +490,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     {
         if (Volatile.Read(ref _desired).View.Self != 0 || _saved.Load() is not { } view)
             return;
-        var netns = await RouterNamespace.FindAsync(_programs, _settings.HostSpace, ct);
+        var netns = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
         if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
             return;
         lock (_gate)
@@ -500,7 +500,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private async Task<bool> IsIntactAsync(RouterNamespace netns, CancellationToken ct) =>
         new Router(_programs, _settings, netns).IsIntact()
-        && (await _programs.RunAsync(_settings.HostSpace, ["nft", "list", "tables"], "", ct))
+        && (await _programs.RunAsync(_settings.HostNetns, ["nft", "list", "tables"], "", ct))
             .Split('\n').Contains($"table {HostRules.Table}");
 
     /// <summary>Applies the current desired state, and completes the waiting tasks.</summary>

@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks;
 /// <summary>The host settings of a <see cref="NodeNetwork"/>.</summary>
 /// <param name="DataDirectory">the daemon's data directory, as an absolute path</param>
 /// <param name="Binary">path of this program</param>
-/// <param name="DataAddress">IP address for the traffic between nodes; empty: the one that the managers see</param>
+/// <param name="DataAddress">IP address for traffic between nodes; if empty, the one that the managers see</param>
 public sealed record NodeNetworkSettings(string DataDirectory, string Binary, string DataAddress)
 {
     /// <summary>Reads a file with keys, which autolock encrypts.</summary>
@@ -23,8 +23,8 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>In memory, so that DNS changes never wait for the disk. Empty after a reboot.</summary>
     public string MemoryDirectory { get; init; } = "/run/swarmnet";
 
-    /// <summary>Path of the network namespace that is the host's; empty: the daemon's own.</summary>
-    public string HostSpace { get; init; } = "";
+    /// <summary>The path of the host's network namespace; empty for the daemon's own.</summary>
+    public string HostNetns { get; init; } = "";
 
     /// <summary>
     /// Path of a userspace WireGuard implementation such as <c>wireguard-go</c>, from the environment variable
@@ -35,7 +35,7 @@ public sealed record NodeNetworkSettings(string DataDirectory, string Binary, st
     /// <summary>The WireGuard interface for all encrypted traffic.</summary>
     public string TunnelDevice { get; init; } = "sn1";
 
-    /// <summary>Some kernels are started without it; then tasks have IPv4 addresses only.</summary>
+    /// <summary>Some kernels are booted without IPv6; tasks then have only IPv4 addresses.</summary>
     public bool HasIpv6 { get; init; } = System.IO.Directory.Exists("/proc/sys/net/ipv6");
 
     /// <summary>How long after the host's boot its engine may still be starting; zero without an engine.</summary>

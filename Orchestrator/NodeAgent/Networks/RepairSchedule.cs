@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks;
 /// </summary>
 /// <remarks>
 /// A repair causes notifications itself, which could hide another program's change at that moment. On an unchanged
-/// host their number is constant, so repairs go on until two in a row have caused equally many.
+/// host their number is constant, so repairs continue until two in a row have caused the same number.
 /// </remarks>
 internal sealed class RepairSchedule
 {
@@ -16,7 +16,7 @@ internal sealed class RepairSchedule
     private int? _caused;
     private int _skipsLeft;
 
-    /// <param name="notifications">since the last check or repair</param>
+    /// <param name="notifications">the count since the last check or repair</param>
     public bool IsDue(int? notifications)
     {
         if (notifications != 0)
@@ -27,7 +27,7 @@ internal sealed class RepairSchedule
         return false;
     }
 
-    /// <param name="notifications">during the repair, which succeeded</param>
+    /// <param name="notifications">the count during the repair, which succeeded</param>
     public void Complete(int? notifications)
     {
         _skipsLeft = notifications is not null && notifications == _caused ? MaxSkipped : 0;

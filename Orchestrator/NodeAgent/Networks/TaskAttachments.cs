@@ -11,15 +11,15 @@ internal static class TaskAttachments
     /// <returns>one <see cref="Attachment"/> text per network; empty for a network of the engine's own</returns>
     internal static ImmutableArray<string> Of(TaskNetworks task, int mtu, bool hasIpv6)
     {
-        // Chosen with the IPv6 addresses, like the managers' first address of the task, whatever this host supports.
-        var gate = GateOf(task)?.Network.Id;
+        // Chosen before the IPv6 addresses are removed, so that it matches the managers' choice on any host.
+        var main = DefaultRouteOf(task)?.Network.Id;
         if (!hasIpv6)
             task = task with { Networks = [.. task.Networks.Select(network => network with { Address6 = "" })] };
         return
         [
             .. task.Networks.Select(network => network.Network.ForeignDriver.Length > 0
                 ? ""
-                : Create(network, task, network.Network.Id == gate, mtu).ToString()),
+                : Create(network, task, network.Network.Id == main, mtu).ToString()),
         ];
     }
 
@@ -30,34 +30,34 @@ internal static class TaskAttachments
     /// <returns>empty when only the engine's networks are joined</returns>
     internal static string ResolverText(TaskNetworks task, DnsConfig host)
     {
-        if (GateOf(task) is not { } gate)
+        if (DefaultRouteOf(task) is not { } main)
             return "";
 
         // On an internal network the host's domains are refused, and some resolvers give up at the first refusal.
-        var dns = HostDns.Override(gate.Network.Internal ? host with { Search = [] } : host, task.Dns);
+        var dns = HostDns.Override(main.Network.Internal ? host with { Search = [] } : host, task.Dns);
         var options = dns.Options.Any(option => option.StartsWith("ndots:", StringComparison.Ordinal))
             ? dns.Options
             : dns.Options.Insert(0, "ndots:0");
-        return $"nameserver {gate.Network.Gateway}\n"
+        return $"nameserver {main.Network.Gateway}\n"
             + $"search {(dns.Search.IsEmpty ? "." : string.Join(' ', dns.Search))}\n"
             + $"options {string.Join(' ', options)}\n";
     }
 
     /// <summary>The network for the default route. Prefers a non-internal network, then one with IPv6.</summary>
-    private static AssignedNetwork? GateOf(TaskNetworks task) =>
+    private static AssignedNetwork? DefaultRouteOf(TaskNetworks task) =>
         task.Networks.Where(network => network.Network.ForeignDriver.Length == 0)
             .OrderBy(network => network.Network.Internal ? 1 : 0)
             .ThenBy(network => network.Address6.Length == 0 ? 1 : 0)
             .FirstOrDefault();
 
-    private static Attachment Create(AssignedNetwork network, TaskNetworks task, bool isGate, int mtu)
+    private static Attachment Create(AssignedNetwork network, TaskNetworks task, bool isDefault, int mtu)
     {
         var (own, on) = (network, network.Network);
         try
         {
             return new Attachment
             {
-                IsGate = isGate,
+                IsGate = isDefault,
                 Address = IPAddress.Parse(own.Address),
                 Gateway = IPAddress.Parse(on.Gateway),
                 Network = on.Number,

@@ -12,19 +12,19 @@ internal sealed class CharacterJoiner
     /// <summary>A shorter piece ends its line or the log.</summary>
     public const int PieceBytes = 64 * 1024;
 
-    private readonly byte[]?[] _held = new byte[]?[(int)LogStream.System + 1];
+    private readonly byte[]?[] _pending = new byte[]?[(int)LogStream.System + 1];
 
     public LogLine Join(LogLine line)
     {
-        ref var held = ref _held[(int)line.Stream];
+        ref var pending = ref _pending[(int)line.Stream];
         var isSplit = line.Text.Length >= PieceBytes;
-        if (held is null && !isSplit)
+        if (pending is null && !isSplit)
             return line;
-        byte[] text = [.. held ?? [], .. line.Text.Span];
+        byte[] text = [.. pending ?? [], .. line.Text.Span];
         var end = isSplit && Rune.DecodeLastFromUtf8(text, out _, out var length) == OperationStatus.NeedMoreData
             ? text.Length - length
             : text.Length;
-        held = end < text.Length ? text[end..] : null;
+        pending = end < text.Length ? text[end..] : null;
         return line with { Text = text.AsMemory(0, end) };
     }
 }

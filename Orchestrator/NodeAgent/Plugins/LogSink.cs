@@ -18,7 +18,7 @@ internal sealed class LogSink(
 
     public static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Of lines of up to 64 KiB.</summary>
+    /// <summary>Counts lines, each of up to 64 KiB.</summary>
     private const int QueueLength = 256;
 
     /// <summary>A node with many tasks must not flood its runtime with requests.</summary>
@@ -48,18 +48,18 @@ internal sealed class LogSink(
         }.RunAsync(ct);
     }
 
-    /// <summary>Until cancelled; once.</summary>
+    /// <summary>Runs until cancelled. Call it only once.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         foreach (var saved in progress.Load())
             Add(saved);
-        var sending = SendAsync(life.Token);
+        var sending = SendAsync(stop.Token);
         try
         {
             for (var scan = 1; !sending.IsCompleted; scan = (scan + 1) % ScansPerSave)
             {
-                await ScanAsync(life.Token);
+                await ScanAsync(stop.Token);
                 if (scan == 0)
                     progress.Save();
                 await Task.Delay(ScanInterval, clock, ct);
@@ -68,7 +68,7 @@ internal sealed class LogSink(
         }
         finally
         {
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await Task.WhenAll([sending, .. _runs.Values.Select(run => run.Work)])
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             progress.Save();
@@ -129,15 +129,15 @@ internal sealed class LogSink(
     {
         var batch = new SinkBatch();
         using var linger = new CancellationTokenSource(Linger, clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, linger.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, linger.Token);
         try
         {
             while (!batch.IsFull)
-                batch.Add(_queue.Reader.TryRead(out var entry) ? entry : await _queue.Reader.ReadAsync(either.Token));
+                batch.Add(_queue.Reader.TryRead(out var entry) ? entry : await _queue.Reader.ReadAsync(linked.Token));
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            // The batch goes out as it is.
+            // The linger time is over: send the partial batch.
         }
         return batch;
     }

@@ -18,7 +18,7 @@ internal sealed class SinkBatch
 {
     public const int MaxEntries = 1000;
 
-    /// <summary>The line that reaches it is the batch's last. A line has at most 64 KiB.</summary>
+    /// <summary>The line that reaches this size ends the batch. A line has at most 64 KiB.</summary>
     public const int MaxTextBytes = 1024 * 1024;
 
     private readonly List<SinkEntry> _entries = [];

@@ -16,8 +16,8 @@ internal sealed partial class SinkProgress(string path, ILogger log)
         try
         {
             if (File.Exists(path))
-                foreach (var one in RecordSerializer.Deserialize<SinkProgressImage>(File.ReadAllBytes(path)).Containers)
-                    _containers[one.Id] = one;
+                foreach (var row in RecordSerializer.Deserialize<SinkProgressImage>(File.ReadAllBytes(path)).Containers)
+                    _containers[row.Id] = row;
         }
         catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
         {
@@ -38,7 +38,7 @@ internal sealed partial class SinkProgress(string path, ILogger log)
         Volatile.Write(ref _hasChanged, true);
     }
 
-    /// <summary>From one thread at a time.</summary>
+    /// <summary>Must not be called concurrently.</summary>
     public void Save()
     {
         if (!Interlocked.Exchange(ref _hasChanged, false))

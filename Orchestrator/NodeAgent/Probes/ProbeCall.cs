@@ -12,12 +12,12 @@ internal readonly record struct ProbeResult(bool? IsYes, string Why)
 {
     public static ProbeResult Yes { get; } = new(true, "");
 
-    public static ProbeResult No(string why) => new(false, Plain(why));
+    public static ProbeResult No(string why) => new(false, Sanitize(why));
 
-    public static ProbeResult None(string why) => new(null, Plain(why));
+    public static ProbeResult None(string why) => new(null, Sanitize(why));
 
     /// <summary>Replaces control characters, such as colour codes, because the text is shown in terminals.</summary>
-    private static string Plain(string text) => string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c));
+    private static string Sanitize(string text) => string.Concat(text.Select(c => char.IsControl(c) ? ' ' : c));
 }
 
 /// <summary>Runs one probe against a running task, from inside its network namespace.</summary>
@@ -25,7 +25,7 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
 {
     /// <summary>Expands the variables in the command line of an exec probe.</summary>
     public Func<ImmutableArray<string>, CancellationToken, Task<ImmutableArray<string>>> Expand { get; init; } =
-        static (words, _) => Task.FromResult(words);
+        static (detail, _) => Task.FromResult(detail);
 
     /// <summary>Removes secrets from a command's output.</summary>
     public Func<string, CancellationToken, Task<string>> Hide { get; init; } =
@@ -40,8 +40,8 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         {
             return await (probe.Way switch
             {
-                ProbeWay.Command => RunAsync(container, ["/bin/sh", "-c", probe.Target], limit, ct),
-                ProbeWay.Exec =>
+                ProbeKind.Command => RunAsync(container, ["/bin/sh", "-c", probe.Target], limit, ct),
+                ProbeKind.Exec =>
                     RunAsync(container, await Expand(ProbeSyntax.ArgumentsOf(probe.Target), ct), limit, ct),
                 _ => ConnectAsync(probe, new ProbeDialer(container.Pid, address), limit, ct),
             });
@@ -56,12 +56,12 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         ContainerObservation container, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct)
     {
         var end = await runtime.ExecuteAsync(container.ContainerId, command, limit, ct);
-        var words = end.ExitCode != 0 && await Hide(end.LastWords, ct) is { Length: > 0 } shown ? $": {shown}" : "";
+        var detail = end.ExitCode != 0 && await Hide(end.LastWords, ct) is { Length: > 0 } shown ? $": {shown}" : "";
         return end.ExitCode switch
         {
             0 => ProbeResult.Yes,
-            null => ProbeResult.No($"the probe command timed out after {FormatDuration(limit)}{words}"),
-            { } code => ProbeResult.No($"the probe command exited with code {code}{words}"),
+            null => ProbeResult.No($"the probe command timed out after {FormatDuration(limit)}{detail}"),
+            { } code => ProbeResult.No($"the probe command exited with code {code}{detail}"),
         };
     }
 
@@ -70,26 +70,26 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
     {
         using var timer = new CancellationTokenSource(limit, clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
-        var what = probe.Way switch
+        var target = probe.Way switch
         {
-            ProbeWay.Http => $"GET {probe.Target}",
-            ProbeWay.Grpc => $"gRPC {probe.Target}",
+            ProbeKind.Http => $"GET {probe.Target}",
+            ProbeKind.Grpc => $"gRPC {probe.Target}",
             _ => $"port {probe.Target}",
         };
         try
         {
             string? failure = null;
-            if (probe.Way == ProbeWay.Http)
+            if (probe.Way == ProbeKind.Http)
                 failure = await HttpProbe.GetAsync(probe, dialer, either.Token);
-            else if (probe.Way == ProbeWay.Grpc)
+            else if (probe.Way == ProbeKind.Grpc)
                 failure = await GrpcProbe.CheckAsync(probe.Target, dialer, either.Token);
             else
                 (await dialer.ConnectAsync(OptionTypes.ParsePort(probe.Target), either.Token)).Dispose();
-            return failure is null ? ProbeResult.Yes : ProbeResult.No($"{what}: {failure}");
+            return failure is null ? ProbeResult.Yes : ProbeResult.No($"{target}: {failure}");
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return ProbeResult.No($"{what}: no response within {FormatDuration(limit)}");
+            return ProbeResult.No($"{target}: no response within {FormatDuration(limit)}");
         }
         catch (HttpRequestException e) when (e.InnerException is NetworkException closed)
         {
@@ -97,7 +97,7 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
         }
         catch (Exception e) when (e is SocketException or HttpRequestException or IOException)
         {
-            return ProbeResult.No($"{what}: {(e.InnerException as SocketException ?? e).Message}");
+            return ProbeResult.No($"{target}: {(e.InnerException as SocketException ?? e).Message}");
         }
     }
 

@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Probes;
 
 /// <summary>Connects to a port of a task from within the task's network namespace.</summary>
-/// <param name="Address">where the task listens for others</param>
+/// <param name="Address">the address on which the task accepts connections</param>
 internal sealed record ProbeDialer(int Pid, IPAddress Address)
 {
     /// <summary>A handler without proxy, cookies and redirects, for one probe.</summary>
@@ -21,9 +21,9 @@ internal sealed record ProbeDialer(int Pid, IPAddress Address)
     public async Task<Socket> ConnectAsync(int port, CancellationToken ct)
     {
         var path = $"/proc/{Pid}/ns/net";
-        // Our own namespace is not entered, so a daemon that is not root can probe it.
-        var space = new FileInfo(path).LinkTarget == new FileInfo("/proc/self/ns/net").LinkTarget ? "" : path;
-        var socket = NamespaceThread.OpenSocket(space, SocketType.Stream);
+        // The daemon's own namespace is not entered, so that probes in it need no root.
+        var netns = new FileInfo(path).LinkTarget == new FileInfo("/proc/self/ns/net").LinkTarget ? "" : path;
+        var socket = NamespaceThread.OpenSocket(netns, SocketType.Stream);
         try
         {
             await socket.ConnectAsync(new IPEndPoint(Address, port), ct);

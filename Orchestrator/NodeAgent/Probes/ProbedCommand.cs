@@ -4,26 +4,26 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Probes;
 
-/// <summary>Gives the exec probes of a container its variables.</summary>
+/// <summary>Expands a container's variables in the command line of its exec probes.</summary>
 internal static class ProbedCommand
 {
     /// <exception cref="Runtime.RuntimeException">NotYet: the daemon has restarted, and lacks the secrets</exception>
     public static async Task<ImmutableArray<string>> ExpandAsync(
-        AgentContext agent, Assignment task, ImmutableArray<string> words, CancellationToken ct)
+        AgentContext agent, Assignment task, ImmutableArray<string> args, CancellationToken ct)
     {
         if (!ContainerOptions.ExpandsVariables.Read(task.ServiceLabels)
-            || !words.Any(word => word.Contains('$', StringComparison.Ordinal)))
-            return words;
+            || !args.Any(arg => arg.Contains('$', StringComparison.Ordinal)))
+            return args;
         var context = await ContextAsync(agent, task, ct);
         return ContainerSetup.CommandOfProbe(
-            words, TemplateExpander.Expand(task.Template.Container, context), context, agent.Files);
+            args, TemplateExpander.Expand(task.Template.Container, context), context, agent.Files);
     }
 
     /// <summary>The values with which the container's templates were expanded.</summary>
     public static async Task<TemplateContext> ContextAsync(AgentContext agent, Assignment task, CancellationToken ct)
     {
         var container = task.Template.Container;
-        // Only the runtime knows the platform, and asking it is slow.
+        // Only the runtime knows the platform, and that query is slow.
         var node = container.Env.Any(entry => entry.Contains(".Node.Platform", StringComparison.Ordinal))
             || agent.Files.HasTemplateWith(container, ".Node.Platform"u8)
             ? await agent.Runtime.DescribeAsync(ct)

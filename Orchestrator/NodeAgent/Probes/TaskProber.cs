@@ -136,7 +136,7 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
                 return false;
             }
             var due = probe.Times.Interval - (agent.Now - countedAt);
-            var pause = QuickPauseOf(probe, agent.Now - run.StartedAt, run.ActivationWindow);
+            var pause = FastIntervalOf(probe, agent.Now - run.StartedAt, run.ActivationWindow);
             await LongWait.DelayAsync(due > TimeSpan.Zero ? Shorter(due, pause) : pause, agent.Clock, ct);
         }
     }
@@ -183,13 +183,13 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
     {
         var isAwaited = kind == ServiceOptions.Readiness ? !tracker.HasSucceeded : tracker.IsInStartPeriod(now);
         return isAwaited && tracker.Successes == 0
-            ? QuickPauseOf(probe, now - run.StartedAt, run.ActivationWindow)
+            ? FastIntervalOf(probe, now - run.StartedAt, run.ActivationWindow)
             : probe.Times.Interval;
     }
 
-    internal static TimeSpan QuickPauseOf(TaskProbe probe, TimeSpan age, TimeSpan urgency)
+    internal static TimeSpan FastIntervalOf(TaskProbe probe, TimeSpan age, TimeSpan urgency)
     {
-        var isCommand = probe.Way is ProbeWay.Command or ProbeWay.Exec;
+        var isCommand = probe.Way is ProbeKind.Command or ProbeKind.Exec;
         if (age < urgency)
             return Shorter(isCommand ? CommandInterval : ActivationInterval, probe.Times.Interval);
         var minimum = isCommand ? CommandInterval : FastInterval;

@@ -4,11 +4,11 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>Writes entries of a <see cref="FileBundle"/> below a directory. It follows no link.</summary>
-/// <remarks>Every method throws <see cref="IOException"/> if the kernel refuses.</remarks>
+/// <summary>Writes entries of a <see cref="FileBundle"/> below a directory, without following links.</summary>
+/// <remarks>Every method throws <see cref="IOException"/> if a system call fails.</remarks>
 internal sealed class BundleWriter(string root, uint user, uint group)
 {
-    /// <summary>A crash may leave this entry in the root.</summary>
+    /// <summary>The name of the staging file, which a crash may leave in the root.</summary>
     public const string Unfinished = ".swarmnet-files.new";
 
     private readonly bool _setsOwner = LibC.geteuid() == 0;

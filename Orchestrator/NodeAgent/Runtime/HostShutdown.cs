@@ -8,7 +8,7 @@ internal static class HostShutdown
 {
     public const string Reason = "the host is shutting down";
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
     public static async Task<bool> IsInProgressAsync(TimeProvider time, CancellationToken ct)
     {
@@ -17,7 +17,7 @@ internal static class HostShutdown
         try
         {
             using var process = ChildProcess.Start(ChildProcess.Piped("systemctl", ["is-system-running"]));
-            return (await process.CaptureAsync("", Limit, time, ct))?.Output.Trim() == "stopping";
+            return (await process.CaptureAsync("", QueryTimeout, time, ct))?.Output.Trim() == "stopping";
         }
         catch (Win32Exception)
         {

@@ -44,7 +44,7 @@ public interface IContainerRuntime : IAsyncDisposable
     Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct);
 
-    /// <summary>null when there is no such container.</summary>
+    /// <summary>Null if there is no such container.</summary>
     Task<ContainerObservation?> InspectAsync(string containerId, CancellationToken ct);
 
     /// <summary>
@@ -64,7 +64,7 @@ public interface IContainerRuntime : IAsyncDisposable
     IAsyncEnumerable<RuntimeEvent> WatchAsync(CancellationToken ct);
 
     /// <summary>
-    /// The container's log, one line an item, in order. Ends at the log's end, or with the container when following.
+    /// Streams the container's log lines in order. Ends at the log's end, or with the container when following.
     /// </summary>
     IAsyncEnumerable<LogLine> LogsAsync(ContainerObservation container, LogOptions options, CancellationToken ct);
 
@@ -84,7 +84,7 @@ public interface IContainerRuntime : IAsyncDisposable
 }
 
 /// <summary>A task ready for a runtime: templates expanded.</summary>
-/// <param name="ClusterId">only containers of this cluster are ours</param>
+/// <param name="ClusterId">the runtime manages only containers of this cluster</param>
 /// <param name="Name">name of the container</param>
 /// <param name="Container">with expanded templates</param>
 public sealed record RuntimeTask(
@@ -101,7 +101,7 @@ public sealed record RuntimeTask(
 
     public ResourceLimits Limits { get; init; } = new();
 
-    /// <summary>Ports of the host that the runtime binds for it. Empty for a task with networks.</summary>
+    /// <summary>Host ports that the runtime binds for the task. Empty for a task with networks.</summary>
     public ImmutableArray<PortConfig> HostPorts { get; init; } = [];
 
     /// <summary>
@@ -123,16 +123,16 @@ public sealed record RuntimeTask(
     /// <summary>One of <see cref="NodeNetworks"/>; empty for the runtime's default.</summary>
     public string NodeNetwork { get; init; } = "";
 
-    /// <summary>The host's file that is to be its <c>/etc/resolv.conf</c>; empty: the runtime's own.</summary>
+    /// <summary>The host file to mount as <c>/etc/resolv.conf</c>; empty for the runtime's own.</summary>
     public string ResolverFile { get; init; } = "";
 
     /// <summary>The domain part of the fully qualified host name; empty for none.</summary>
     public string Domain { get; init; } = "";
 
-    /// <summary>Its secrets and configs; null when it has none.</summary>
+    /// <summary>The task's secrets and configs; null if it has none.</summary>
     public TaskFolder? Files { get; init; }
 
-    /// <summary>The uploaded files that it mounts read-only; null when it has no uploads.</summary>
+    /// <summary>The uploaded files that the task mounts read-only; null if it has none.</summary>
     public TaskFolder? Uploaded { get; init; }
 
     public TaskPrivileges Privileges { get; init; } = new();
@@ -140,7 +140,7 @@ public sealed record RuntimeTask(
     /// <summary>Null for a task with one container.</summary>
     public PodRole? Pod { get; init; }
 
-    /// <summary>They are not among the container's mounts. The agent creates and deletes their directories.</summary>
+    /// <summary>Separate from the container's mounts. The agent creates and deletes their directories.</summary>
     public ImmutableArray<ScratchMount> Scratch { get; init; } = [];
 
     /// <summary>A secret: never logged.</summary>
@@ -181,7 +181,6 @@ public sealed record RuntimeNetwork(NetworkId Id, string Name, string Attachment
 }
 
 /// <summary>A task on the same host whose container's network or volumes another one shares.</summary>
-/// <param name="Dependency">what is shared of it</param>
 public sealed record SharedSource(TaskId TaskId, Dependency Dependency);
 
 public enum ContainerState
@@ -203,12 +202,12 @@ public enum ContainerHealth
 /// <summary>The observed state of one container.</summary>
 public sealed record ContainerObservation(string ContainerId, TaskId TaskId, ContainerState State)
 {
-    /// <summary>Its name in the pod; empty for the task's main container.</summary>
+    /// <summary>The container's name in the pod; empty for the task's main container.</summary>
     public string Member { get; init; } = "";
 
     public int Pid { get; init; }
 
-    /// <summary>null while it runs, and when it cannot be known.</summary>
+    /// <summary>Null while the container runs, or if the code is unknown.</summary>
     public int? ExitCode { get; init; }
 
     /// <summary>A process in the container was OOM-killed. This is not always the cause of the exit.</summary>
@@ -222,7 +221,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The runtime's error message if it could not run the container.</summary>
     public string Error { get; init; } = "";
 
-    /// <summary>The host or engine event that has ended it, whatever its exit code; otherwise null.</summary>
+    /// <summary>The host or engine event that ended the container, whatever its exit code; otherwise null.</summary>
     public TaskErrorKind? Interruption { get; init; }
 
     /// <summary>The last output of a failed init container or health check, as the agent redacted it.</summary>
@@ -238,10 +237,10 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>TCP ports exposed by the image. The container does not necessarily listen on them.</summary>
     public ImmutableArray<uint> Exposed { get; init; } = [];
 
-    /// <summary>TCP ports on which it accepts connections from others; set by the agent's port scan only.</summary>
+    /// <summary>TCP ports that accept external connections; set only by the agent's port scan.</summary>
     public ImmutableArray<uint> Listening { get; init; } = [];
 
-    /// <summary>The peers of the requests through proxies. Only the result of a drain has them.</summary>
+    /// <summary>The peer addresses of proxied requests. Set only in the result of a connection drain.</summary>
     public ImmutableArray<string> Requests { get; init; } = [];
 
     /// <summary>A user-visible notice from preparation; empty if there is none, and after a plain inspection.</summary>
@@ -250,7 +249,7 @@ public sealed record ContainerObservation(string ContainerId, TaskId TaskId, Con
     /// <summary>The targets of its anonymous volumes.</summary>
     public ImmutableArray<string> AnonymousVolumes { get; init; } = [];
 
-    /// <summary>Its log is one raw stream without frames.</summary>
+    /// <summary>The container's log is one raw stream without frames.</summary>
     public bool Tty { get; init; }
 }
 

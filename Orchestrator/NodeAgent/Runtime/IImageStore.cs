@@ -32,7 +32,7 @@ public interface IImageStore
 
     /// <summary>Stores the whole image or nothing.</summary>
     /// <returns>false if layers were omitted and the engine refused the transfer</returns>
-    /// <param name="hasRoom">asked before each layer, with the bytes that the engine is still going to write</param>
+    /// <param name="hasRoom">called before each layer, with the bytes that the engine is still going to write</param>
     Task<bool> ImportAsync(ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct);
 
     /// <param name="scratch">an empty, seekable file, which must stay open while the result is in use</param>
@@ -45,18 +45,18 @@ public interface IImageStore
 
     Task UntagAsync(string tag, CancellationToken ct);
 
-    /// <summary>Forgets the images that others have removed, or loads them from their archives.</summary>
+    /// <summary>Forgets the images that were removed externally, or loads them from their archives.</summary>
     Task RefreshAsync(CancellationToken ct);
 
-    /// <summary>Keeps the engine's prune from removing the pushed ones among these images, and no others.</summary>
+    /// <summary>Protects exactly the pushed ones among these images from the engine's prune.</summary>
     Task ProtectAsync(IEnumerable<string> needed, CancellationToken ct);
 
-    /// <summary>Keeps copies of these pushed images outside the engine, and of no others.</summary>
-    /// <param name="hasRoom">whether a directory has room for this many bytes</param>
+    /// <summary>Archives exactly these pushed images outside the engine.</summary>
+    /// <param name="hasRoom">whether a directory has this many free bytes</param>
     Task ArchiveAsync(IEnumerable<string> images, Func<string, long, bool> hasRoom, CancellationToken ct);
 
     /// <summary>Removes unneeded images, oldest first.</summary>
-    /// <param name="shouldRemove">asked before each removal, with whether the image was pushed</param>
+    /// <param name="shouldRemove">called before each removal, with whether the image was pushed</param>
     Task<ImageReply> PruneAsync(
         IEnumerable<string> needed, TimeSpan minAge, Func<bool, bool> shouldRemove, CancellationToken ct);
 }

@@ -12,8 +12,7 @@ public interface IVolumeRuntime
     /// <exception cref="RuntimeException">Rejected: another volume has the name</exception>
     Task<string> CreateVolumeAsync(VolumeReference volume, CancellationToken ct);
 
-    /// <summary>The name of a running container that mounts the volume, even one that is no task; null if none does.
-    /// </summary>
+    /// <summary>The name of a running container, task or not, that mounts the volume; null if none does.</summary>
     Task<string?> FindVolumeUserAsync(VolumeReference volume, CancellationToken ct);
 
     /// <summary>Deletes the volume and the stopped task containers that hold it. Succeeds if it is gone.</summary>

@@ -8,25 +8,25 @@ internal sealed class OutputTail
     /// <summary>In bytes.</summary>
     public const int Most = 256;
 
-    private readonly Lock _gate = new();
-    private byte[] _kept = [];
+    private readonly Lock _lock = new();
+    private byte[] _tail = [];
 
     /// <summary>The last non-blank line.</summary>
     public string Text
     {
         get
         {
-            lock (_gate)
-                return Encoding.UTF8.GetString(_kept).ReplaceLineEndings("\n").Trim().Split('\n')[^1].Trim();
+            lock (_lock)
+                return Encoding.UTF8.GetString(_tail).ReplaceLineEndings("\n").Trim().Split('\n')[^1].Trim();
         }
     }
 
     public void Add(ReadOnlySpan<byte> written)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            byte[] all = [.. _kept, .. written[^Math.Min(written.Length, Most)..]];
-            _kept = all[^Math.Min(all.Length, Most)..];
+            byte[] all = [.. _tail, .. written[^Math.Min(written.Length, Most)..]];
+            _tail = all[^Math.Min(all.Length, Most)..];
         }
     }
 

@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>The place of a container in a task that has several.</summary>
+/// <summary>The role of a container in a pod, which is a task with several containers.</summary>
 /// <param name="Member">see <see cref="ContainerObservation.Member"/></param>
 /// <param name="PauseId">the container whose namespaces it joins; empty for that container itself</param>
 public sealed record PodRole(string Member, string PauseId)

@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Runtime;
 internal static class PortUse
 {
     /// <summary>Whether two bindings would conflict if they used the same port number.</summary>
-    internal static bool Overlap(PortConfig one, PortConfig other) => one.Protocol == other.Protocol
-        && (one.HostIp.Length == 0 || other.HostIp.Length == 0 || one.HostIp == other.HostIp);
+    internal static bool Overlap(PortConfig first, PortConfig other) => first.Protocol == other.Protocol
+        && (first.HostIp.Length == 0 || other.HostIp.Length == 0 || first.HostIp == other.HostIp);
 
     internal static bool IsFree(PortConfig port)
     {

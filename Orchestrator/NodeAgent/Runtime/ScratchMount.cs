@@ -2,7 +2,7 @@ namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>A container's mount of a scratch volume.</summary>
 /// <param name="Directory">the volume on this host</param>
-/// <param name="Pin">where the subpath is mounted for an engine, out of the task's reach</param>
+/// <param name="Pin">a host path, out of the task's reach, to which the subpath is bind-mounted for an engine</param>
 public sealed record ScratchMount(string Directory, string Pin, string Target)
 {
     public bool ReadOnly { get; init; }
@@ -13,7 +13,7 @@ public sealed record ScratchMount(string Directory, string Pin, string Target)
     /// <summary>Null on disk; 0 for the kernel's default of half the memory.</summary>
     public long? MemoryBytes { get; init; }
 
-    /// <summary>Owns the volume, which then has the setgid bit.</summary>
+    /// <summary>The group that owns the volume, which then has the setgid bit.</summary>
     public int? Group { get; init; }
 
     /// <summary>The path that an engine mounts.</summary>

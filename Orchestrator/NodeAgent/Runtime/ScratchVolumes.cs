@@ -31,9 +31,9 @@ public sealed class ScratchVolumes(string agentDirectory)
     /// <summary>Creates the volumes that are missing.</summary>
     /// <param name="engineMounts">the engine's mount namespace, if it is not the daemon's</param>
     /// <param name="pinsSubpaths">
-    /// just before an engine starts the container: an earlier container may have created or replaced the subpath
+    /// set just before an engine starts the container: an earlier container may have created or replaced the subpath
     /// </param>
-    /// <exception cref="RuntimeException">Rejected: the host refuses</exception>
+    /// <exception cref="RuntimeException">Rejected: a system call failed</exception>
     public static Task CreateAsync(ImmutableArray<ScratchMount> mounts, string? engineMounts, bool pinsSubpaths) =>
         DedicatedThread.RunIsolatedAsync(() =>
         {
@@ -111,8 +111,8 @@ public sealed class ScratchVolumes(string agentDirectory)
         return volume.Device != parent.Device;
     }
 
-    /// <summary>An engine would follow a link that the task has put in place of the subpath, to any host file.
-    /// </summary>
+    /// <summary>Bind-mounts the subpath out of the task's reach. An engine would follow a link that the task has put in
+    /// its place, to any host file.</summary>
     private static void Pin(ScratchMount mount)
     {
         using var source = OpenSubpath(mount);

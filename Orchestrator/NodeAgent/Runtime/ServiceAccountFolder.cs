@@ -15,7 +15,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
     private const string TokenFile = "token";
     private const string CaFile = "ca.pem";
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-    private const UnixFileMode Passable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode Traversable = OwnerOnly | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
     private const UnixFileMode Readable = UnixFileMode.UserRead | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     public string FilesPath => $"{Path}/files";
@@ -34,19 +34,19 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
     /// <param name="isMounted">
     /// for a container, whose user is unknown: its token is readable by all, and the outer directory protects it
     /// </param>
-    /// <exception cref="IOException">the host refuses it</exception>
+    /// <exception cref="IOException">the files cannot be written</exception>
     public void Create(string space, bool isMounted)
     {
         Directory.CreateDirectory(Path, OwnerOnly);
         Directory.CreateDirectory(FilesPath);
-        File.SetUnixFileMode(FilesPath, Passable | Readable);
+        File.SetUnixFileMode(FilesPath, Traversable | Readable);
         if (!isMounted && !File.Exists(OwnerPath))
             File.WriteAllText(OwnerPath, "0");
         Replace("namespace", space, isSecret: false);
     }
 
     /// <summary>Replaces each changed file atomically: the token last, so its reader finds the matching CA.</summary>
-    /// <exception cref="IOException">the host refuses it</exception>
+    /// <exception cref="IOException">the files cannot be written</exception>
     public void Write(string token, TaskTokenSet set)
     {
         Replace(CaFile, set.CaCertificate, isSecret: false);
@@ -62,7 +62,7 @@ public sealed record ServiceAccountFolder(string Path, string Host = "")
         File.WriteAllText(OwnerPath + ".new", user.ToString(CultureInfo.InvariantCulture));
         File.Move(OwnerPath + ".new", OwnerPath, overwrite: true);
         Protect($"{FilesPath}/{TokenFile}", isSecret: true);
-        File.SetUnixFileMode(Path, Passable);
+        File.SetUnixFileMode(Path, Traversable);
     }
 
     private void Replace(string name, string text, bool isSecret)

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime;
 
-/// <summary>The secrets and configs of a task as files of this host, in a folder that is the task's own.</summary>
+/// <summary>A task's private folder on this host, with its secrets and configs as files.</summary>
 public sealed record TaskFolder(
     string Path, ImmutableArray<FileReference> Secrets, ImmutableArray<FileReference> Configs)
 {
@@ -12,7 +12,7 @@ public sealed record TaskFolder(
 
     private const uint ExecuteBits = 0b001_001_001;
 
-    /// <summary>It holds an executable file, but its file system is mounted <c>noexec</c>.</summary>
+    /// <summary>The folder has an executable file, but its file system is mounted <c>noexec</c>.</summary>
     public bool IsNoExec { get; init; }
 
     /// <summary>Uploaded files and folders.</summary>
@@ -25,8 +25,8 @@ public sealed record TaskFolder(
     /// <summary>Secrets first, each kind in its order.</summary>
     public IEnumerable<HostedFile> Files =>
     [
-        .. Secrets.Select(one => Hosted(one, SecretsPath, SecretsAt)),
-        .. Configs.Select(one => Hosted(one, ConfigsPath, "/")),
+        .. Secrets.Select(item => Hosted(item, SecretsPath, SecretsAt)),
+        .. Configs.Select(item => Hosted(item, ConfigsPath, "/")),
         .. Unpacked,
     ];
 

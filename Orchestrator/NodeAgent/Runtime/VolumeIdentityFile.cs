@@ -4,8 +4,8 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Runtime;
 
 /// <summary>
-/// Stores a copy's identity beside its <c>_data</c> directory, on both runtimes. There it is hidden from containers,
-/// is deleted with the volume, and survives the loss of the daemon's state. Docker's labels cannot be changed.
+/// Stores the identity of a volume's local copy beside its <c>_data</c> directory, on both runtimes. There it is hidden
+/// from containers, is deleted with the volume, and survives a loss of the daemon's state. Docker labels cannot change.
 /// </summary>
 internal static class VolumeIdentityFile
 {
@@ -15,7 +15,7 @@ internal static class VolumeIdentityFile
     /// <summary>Identities fill an inventory up to this size, which leaves room in the node's description.</summary>
     private const int MaxInventoryBytes = 160 * 1024;
 
-    /// <summary>Of a listed volume, without its name and identity.</summary>
+    /// <summary>The size of a listed volume, without its name and identity.</summary>
     private const int BytesPerVolume = 32;
 
     /// <param name="data">the volume's data directory</param>
@@ -32,7 +32,7 @@ internal static class VolumeIdentityFile
         }
     }
 
-    /// <returns>false if the stored identity stays</returns>
+    /// <returns>false if the stored identity was not replaced</returns>
     public static bool Update(string data, VolumeIdentity identity)
     {
         if (PathOf(data) is not { } path || !identity.Replaces(Read(data)))
@@ -45,7 +45,7 @@ internal static class VolumeIdentityFile
     public static ImmutableArray<EngineVolume> WithinLimit(EngineVolume[] volumes)
     {
         var bytes = volumes.Sum(volume => volume.Name.Length + BytesPerVolume);
-        foreach (var (index, volume) in volumes.Index().OrderByDescending(one => one.Item.Identity?.Generation))
+        foreach (var (index, volume) in volumes.Index().OrderByDescending(pair => pair.Item.Identity?.Generation))
             if (volume.Identity is { } identity && (bytes += Format(identity).Length) > MaxInventoryBytes)
                 volumes[index] = volume with { Identity = null };
         return [.. volumes];

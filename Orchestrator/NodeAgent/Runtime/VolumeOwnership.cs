@@ -9,7 +9,7 @@ internal static class VolumeOwnership
     /// <summary>Each level holds two file descriptors.</summary>
     private const int MaxDepth = 256;
 
-    /// <summary>On a volume's root: the group that it was last given. Containers cannot see or change it.</summary>
+    /// <summary>An attribute of a volume's root: the group last applied. Containers cannot see or change it.</summary>
     private static readonly byte[] Marker = LibC.CString("trusted.swarmnet.fs-group");
 
     private const UnixFileMode FileAccess = UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
@@ -22,21 +22,21 @@ internal static class VolumeOwnership
     /// Applies <see cref="ContainerOptions.FsGroup"/> to all files, unless the root shows that this was done before.
     /// The root changes last, so an interrupted call is repeated. It runs on a thread of its own.
     /// </summary>
-    /// <param name="name">of the volume, for messages</param>
-    /// <exception cref="RuntimeException">Rejected: the host refuses it</exception>
-    public static Task GiveToGroupAsync(string directory, string name, int group, CancellationToken ct) =>
+    /// <param name="name">the volume's name, for messages</param>
+    /// <exception cref="RuntimeException">Rejected: a file cannot be changed</exception>
+    public static Task ApplyGroupAsync(string directory, string name, int group, CancellationToken ct) =>
         Task.Factory.StartNew(
-            () => GiveToGroup(directory, name, group, ct), ct, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => ApplyGroup(directory, name, group, ct), ct, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    /// <inheritdoc cref="GiveToGroupAsync"/>
-    public static void GiveToGroup(string directory, string name, int group, CancellationToken ct)
+    /// <inheritdoc cref="ApplyGroupAsync"/>
+    public static void ApplyGroup(string directory, string name, int group, CancellationToken ct)
     {
         try
         {
             using var root = VolumeEntry.OpenRoot(directory);
             if (IsDone(root, (uint)group))
                 return;
-            Give(root, (uint)group, depth: 0, ct);
+            ChangeGroup(root, (uint)group, depth: 0, ct);
             // Not every file system has extended attributes.
             _ = LibC.setxattr(root.HandlePath, Marker, BitConverter.GetBytes(group), sizeof(int), 0);
         }
@@ -47,7 +47,7 @@ internal static class VolumeOwnership
         }
     }
 
-    /// <summary>Nothing has been written to the volume, and nobody has chosen its mode.</summary>
+    /// <summary>The volume is empty, and still has its initial mode.</summary>
     /// <exception cref="IOException">it cannot be read</exception>
     public static bool IsNew(string directory)
     {
@@ -80,7 +80,7 @@ internal static class VolumeOwnership
             : null;
     }
 
-    private static void Give(VolumeEntry entry, uint group, int depth, CancellationToken ct)
+    private static void ChangeGroup(VolumeEntry entry, uint group, int depth, CancellationToken ct)
     {
         ct.ThrowIfCancellationRequested();
         if (depth > MaxDepth)
@@ -88,7 +88,7 @@ internal static class VolumeOwnership
         if (entry.IsDirectory)
             foreach (var child in entry.Children())
                 if (child.IsFile || (child.IsDirectory && child.Device == entry.Device))
-                    Give(child, group, depth + 1, ct);
+                    ChangeGroup(child, group, depth + 1, ct);
         // As with chgrp, a program loses its setuid and setgid bits.
         var mode = entry.IsDirectory
             ? entry.Mode | DirectoryAccess

@@ -12,7 +12,7 @@ internal static class OutputRedaction
     /// <summary>In a line that is too short to have been cut, a shorter match is a coincidence.</summary>
     private const int MinFragment = 4;
 
-    /// <param name="task">the view of the container</param>
+    /// <param name="task">the assignment as it applies to this container</param>
     /// <param name="line">from <see cref="OutputTail"/></param>
     /// <returns>empty if the secrets are unavailable, as after a restart of the daemon</returns>
     public static async Task<string> HideAsync(AgentContext agent, Assignment task, string line, CancellationToken ct)

@@ -16,7 +16,7 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
     private const int MaxResponseBytes = 4 * 1024;
 
     /// <summary>The backoff between unreachable managers. It only delays detection.</summary>
-    private static readonly Backoff Pause = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5));
+    private static readonly Backoff RetryBackoff = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(5));
 
     private readonly ILogger _log = agent.Loggers.For("Agents.Sessions.LeaderWatch");
 
@@ -38,7 +38,7 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
                     && leader != manager)
                     return leader;
             }
-            await Task.Delay(Pause.Delay(tries, agent.Chance.Next()), agent.Clock, ct);
+            await Task.Delay(RetryBackoff.Delay(tries, agent.Chance.Next()), agent.Clock, ct);
         }
     }
 

@@ -11,9 +11,9 @@ internal sealed class ManagerConnection : IDisposable
 
     /// <param name="address"><c>ip:port</c></param>
     /// <param name="ping">the idle time before a keep-alive ping, and the timeout for its response</param>
-    /// <param name="connectLimit">for the connection and the handshake</param>
-    public ManagerConnection(string address, ClusterConnector connector, TimeSpan ping, TimeSpan connectLimit) =>
-        (Address, _client) = (address, connector.CreateStreamingClient(address, ping, connectLimit));
+    /// <param name="connectTimeout">the timeout for the connection and the handshake</param>
+    public ManagerConnection(string address, ClusterConnector connector, TimeSpan ping, TimeSpan connectTimeout) =>
+        (Address, _client) = (address, connector.CreateStreamingClient(address, ping, connectTimeout));
 
     /// <summary><c>ip:port</c></summary>
     public string Address { get; }
@@ -37,15 +37,15 @@ internal sealed class ManagerConnection : IDisposable
             return response;
         using (response)
         {
-            var refusal = await RefusalAsync(response, ct);
+            var rejection = await ReadRejectionAsync(response, ct);
             await end();
-            throw refusal;
+            throw rejection;
         }
     }
 
     public void Dispose() => _client.Dispose();
 
-    private static async Task<SessionException> RefusalAsync(HttpResponseMessage response, CancellationToken ct)
+    private static async Task<SessionException> ReadRejectionAsync(HttpResponseMessage response, CancellationToken ct)
     {
         var text = await RefusalText.ReadAsync(response, ct);
         return new SessionException(text, response.StatusCode == HttpStatusCode.Gone)

@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>
-/// The node's lease from the leader. It counts from when the renewal was sent, since the response may be delayed.
-/// It must survive a daemon restart but not a reboot, so it is written to a file without fsync.
+/// The node's lease from the leader, which exclusive tasks need to run. It counts from when the renewal was sent, since
+/// the response may be delayed. It must survive a daemon restart but not a reboot, so its file needs no fsync.
 /// </summary>
 internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, ILogger log)
 {

@@ -7,25 +7,25 @@ namespace Orchestrator.NodeAgent.Sessions;
 /// Used by the session loop only, but any thread may read <see cref="Current"/> and <see cref="Settings"/>.
 /// </summary>
 /// <param name="configured">always kept, regardless of the manager list that a session sends</param>
-/// <param name="heard">kept until a session sends a new manager list</param>
-internal sealed class ManagerRoster(ImmutableArray<string> configured, params IEnumerable<string> heard)
+/// <param name="discovered">kept until a session sends a new manager list</param>
+internal sealed class ManagerRoster(ImmutableArray<string> configured, params IEnumerable<string> discovered)
 {
     private static readonly Backoff Backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(8), Jitter: 0.5);
     private static readonly TimeSpan ShortestCap = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The backoff during a leader election. It is short so that nodes reach the new leader quickly. It grows every
-    /// <see cref="TriesOfElection"/> attempts, because all nodes retry at once.
+    /// <see cref="AttemptsPerStep"/> attempts, because all nodes retry at once.
     /// </summary>
     private static readonly Backoff Election =
         new(TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(3), Jitter: 0.5);
-    private const int TriesOfElection = 20;
+    private const int AttemptsPerStep = 20;
 
     /// <summary>The connect timeout with several managers: a host that drops packets must not cost seconds.</summary>
     private static readonly Backoff ConnectBackoff =
         new(TimeSpan.FromMilliseconds(500), ClusterConnector.ConnectTimeout, Jitter: 0);
 
-    private ImmutableList<string> _order = [.. configured.Concat(heard).Distinct(StringComparer.Ordinal)];
+    private ImmutableList<string> _order = [.. configured.Concat(discovered).Distinct(StringComparer.Ordinal)];
     private SessionSettings _settings = new();
     private string? _lastConnected;
     private string? _hinted;
@@ -33,7 +33,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     private volatile bool _hasSession;
     private string _leader = "";
     private int _failures;
-    private int _electionTries;
+    private int _electionAttempts;
 
     /// <summary>The latest settings received from a manager.</summary>
     public SessionSettings Settings => Volatile.Read(ref _settings);
@@ -47,7 +47,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// <summary>All known managers, in the order in which they are tried.</summary>
     public ImmutableArray<string> Known => [.. Volatile.Read(ref _order)];
 
-    /// <summary>A frozen manager is noticed after two of these, before its nodes miss their heartbeats.</summary>
+    /// <summary>A frozen manager is detected after two intervals, before its nodes miss their heartbeats.</summary>
     public TimeSpan PingInterval => Settings.HeartbeatPeriod / 2;
 
     /// <summary>The connect timeout for the current manager. It grows with each round.</summary>
@@ -84,7 +84,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
             Volatile.Write(ref _order, [current, .. _order.Remove(current)]);
         _lastConnected = Current;
         Volatile.Write(ref _hinted, null);
-        (_leader, _failures, _electionTries) = ("", 0, 0);
+        (_leader, _failures, _electionAttempts) = ("", 0, 0);
     }
 
     /// <summary>Records that the current manager is not the leader. Call <see cref="Failed"/> next.</summary>
@@ -92,14 +92,14 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     public void Deferred(string leader)
     {
         _leader = leader;
-        _electionTries = _order.Count + 1;
+        _electionAttempts = _order.Count + 1;
     }
 
     /// <summary>
     /// Follows a leader redirect immediately, but only once, since two managers may redirect to each other. Otherwise
     /// moves to the next manager. The delay grows with each full round.
     /// </summary>
-    /// <returns>how long to wait before the next try</returns>
+    /// <returns>the delay before the next attempt</returns>
     public TimeSpan Failed(double chance)
     {
         var (tried, wasHinted, leader) = (Current, _hinted is not null, _leader);
@@ -118,12 +118,12 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
             return TimeSpan.Zero;
         }
         _failures++;
-        var pause = (Backoff with { Cap = Cap }).Delay(Math.Max(1, _failures / Math.Max(1, _order.Count)), chance);
-        if (_electionTries == 0)
-            return pause;
-        _electionTries--;
-        var shorter = Election.Delay(1 + (_failures / TriesOfElection), chance);
-        return pause < shorter ? pause : shorter;
+        var delay = (Backoff with { Cap = Cap }).Delay(Math.Max(1, _failures / Math.Max(1, _order.Count)), chance);
+        if (_electionAttempts == 0)
+            return delay;
+        _electionAttempts--;
+        var shorter = Election.Delay(1 + (_failures / AttemptsPerStep), chance);
+        return delay < shorter ? delay : shorter;
     }
 
     /// <summary>A recovered manager waits only a few heartbeats for its nodes, so the backoff is capped.</summary>

@@ -20,10 +20,10 @@ internal sealed partial class SessionLoop : IDisposable
     private readonly ClusterConnector _connector;
     private readonly LeaderWatch _watch;
     private readonly Lock _lock = new();
-    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly SemaphoreSlim _sessionLock = new(1, 1);
     private AgentSession? _session;
     private CancellationTokenSource? _current;
-    private bool _held;
+    private bool _isPaused;
     private volatile bool _isRemoved;
     private string _lastError = "";
 
@@ -41,7 +41,7 @@ internal sealed partial class SessionLoop : IDisposable
     /// <summary>Called when a session could not be opened, or broke.</summary>
     public Action<Exception> Failed { private get; init; } = static _ => { };
 
-    /// <summary>There is a status or a description to send.</summary>
+    /// <summary>Signals that there is a status or a description to send.</summary>
     public void Wake() => Volatile.Read(ref _session)?.Wake();
 
     /// <summary>Restarts the session after this node's certificate has changed.</summary>
@@ -56,22 +56,22 @@ internal sealed partial class SessionLoop : IDisposable
     {
         lock (_lock)
         {
-            _held = true;
+            _isPaused = true;
             _current?.CancelSoon();
         }
-        await _turn.WaitAsync(ct);
-        _turn.Release();
+        await _sessionLock.WaitAsync(ct);
+        _sessionLock.Release();
     }
 
     public void Resume()
     {
         lock (_lock)
-            _held = false;
+            _isPaused = false;
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _sessionLock.Dispose();
 
-    /// <summary>Until cancelled, or until the managers remove this node.</summary>
+    /// <summary>Runs until cancelled, or until the managers remove this node.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         while (!await TryAsync(ct))
@@ -92,7 +92,7 @@ internal sealed partial class SessionLoop : IDisposable
             return false;
         }
         using var current = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        await _turn.WaitAsync(ct);
+        await _sessionLock.WaitAsync(ct);
         try
         {
             if (!TryBegin(current))
@@ -110,7 +110,7 @@ internal sealed partial class SessionLoop : IDisposable
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // A session that ends at the very moment of a stop is part of the stop.
+            // A failure during shutdown is not reported.
             ct.ThrowIfCancellationRequested();
             if (e is SessionException { Leader: { } leader })
                 _context.Roster.Deferred(leader);
@@ -124,7 +124,7 @@ internal sealed partial class SessionLoop : IDisposable
         {
             lock (_lock)
                 _current = null;
-            _turn.Release();
+            _sessionLock.Release();
         }
     }
 
@@ -132,33 +132,33 @@ internal sealed partial class SessionLoop : IDisposable
     {
         lock (_lock)
         {
-            if (!_held)
+            if (!_isPaused)
                 _current = current;
-            return !_held;
+            return !_isPaused;
         }
     }
 
     private async Task RunSessionAsync(string manager, CancellationToken ct)
     {
         var ping = _context.Roster.PingInterval;
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var session = new AgentSession(_agent, _context, new LogStreams(_agent, _runners), ping);
         Volatile.Write(ref _session, session);
-        var watching = WatchAsync(session, manager, life);
+        var watching = WatchAsync(session, manager, lifetime);
         try
         {
             var end = new CallEnd(_agent.Clock);
-            await end.AwaitAsync(until => RunAsync(session, manager, ping, end, until), life.Token);
+            await end.AwaitAsync(until => RunAsync(session, manager, ping, end, until), lifetime.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException
-            && life.IsCancellationRequested && !ct.IsCancellationRequested)
+            && lifetime.IsCancellationRequested && !ct.IsCancellationRequested)
         {
             var leader = await watching;
             throw new SessionException($"the manager at {leader} is now the leader") { Leader = leader };
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await ((Task)watching).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -173,15 +173,15 @@ internal sealed partial class SessionLoop : IDisposable
 
     /// <summary>Ends the session when another manager becomes leader.</summary>
     /// <returns><c>ip:port</c> of the new leader</returns>
-    private async Task<string> WatchAsync(AgentSession session, string manager, CancellationTokenSource life)
+    private async Task<string> WatchAsync(AgentSession session, string manager, CancellationTokenSource lifetime)
     {
         try
         {
-            return await _watch.NextAsync(manager, await session.Term.WaitAsync(life.Token), life.Token);
+            return await _watch.NextAsync(manager, await session.Term.WaitAsync(lifetime.Token), lifetime.Token);
         }
         finally
         {
-            life.CancelSoon();
+            lifetime.CancelSoon();
         }
     }
 
@@ -189,9 +189,9 @@ internal sealed partial class SessionLoop : IDisposable
     private static bool IsExpected(Exception e) => e is SessionException or PeerException or HttpRequestException
         or IOException or InvalidDataException or SocketException or InvariantException or FormatException;
 
-    private void NoteFailure(string manager, string error, SessionException? refusal)
+    private void NoteFailure(string manager, string error, SessionException? rejection)
     {
-        _context.Status.Failed(manager, error, refusal);
+        _context.Status.Failed(manager, error, rejection);
         if (error == _lastError)
             LogAgain(manager, error);
         else

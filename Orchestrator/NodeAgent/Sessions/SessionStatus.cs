@@ -13,7 +13,7 @@ internal sealed class SessionStatus
     /// <summary>Null during a session, and before the first attempt has ended.</summary>
     public SessionFailure? Failure => _failure;
 
-    /// <summary>Completes when a leader has accepted this host, or when none could be asked.</summary>
+    /// <summary>Completes when a leader has accepted this host, or when none is reachable.</summary>
     public Task NoClone => _noClone.Task;
 
     public void Connected()
@@ -22,13 +22,13 @@ internal sealed class SessionStatus
         _noClone.TrySetResult();
     }
 
-    public void Failed(string manager, string error, SessionException? refusal)
+    public void Failed(string manager, string error, SessionException? rejection)
     {
-        // A clone stays one while it cannot reach the leader.
-        if (_failure is { IsClone: true } && refusal is not { IsClone: true })
+        // A host that was rejected as a clone keeps that status while it cannot reach the leader.
+        if (_failure is { IsClone: true } && rejection is not { IsClone: true })
             return;
-        _failure = new SessionFailure(manager, error, refusal is { IsClone: true });
-        if (refusal is not ({ IsClone: true } or { Leader.Length: > 0 }))
+        _failure = new SessionFailure(manager, error, rejection is { IsClone: true });
+        if (rejection is not ({ IsClone: true } or { Leader.Length: > 0 }))
             _noClone.TrySetResult();
     }
 }

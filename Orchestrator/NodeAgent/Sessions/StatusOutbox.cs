@@ -8,9 +8,9 @@ namespace Orchestrator.NodeAgent.Sessions;
 internal sealed class StatusOutbox(TimeProvider clock)
 {
     /// <summary>How long a transient state is held back in case a later state replaces it.</summary>
-    public static readonly TimeSpan Passing = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan TransientDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Statuses in one report.</summary>
+    /// <summary>The maximum number of statuses in one report.</summary>
     public const int MaxReport = 1000;
 
     private readonly Lock _lock = new();
@@ -19,9 +19,9 @@ internal sealed class StatusOutbox(TimeProvider clock)
     private ulong _number;
 
     /// <summary>The number of the latest non-empty report.</summary>
-    private ulong _sentAs;
+    private ulong _lastReport;
     private bool _isUrgent;
-    private string _errorOfAll = "";
+    private string _errorOverride = "";
 
     /// <summary>When the oldest waiting status was queued.</summary>
     private long _waitingSince;
@@ -35,7 +35,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
         set
         {
             lock (_lock)
-                _errorOfAll = value;
+                _errorOverride = value;
         }
     }
 
@@ -89,10 +89,10 @@ internal sealed class StatusOutbox(TimeProvider clock)
                 _sent.Add(task, status);
             foreach (var task in _sent.Keys)
                 _waiting.Remove(task);
-            _sentAs = ++_number;
+            _lastReport = ++_number;
             return new AgentStatusReport
             {
-                Number = _sentAs,
+                Number = _lastReport,
                 Updates =
                 [
                     .. _sent.Select(pair => new TaskStatusUpdate { TaskId = pair.Key, Status = ToSend(pair.Value) }),
@@ -113,7 +113,7 @@ internal sealed class StatusOutbox(TimeProvider clock)
     {
         lock (_lock)
         {
-            if (number < _sentAs)
+            if (number < _lastReport)
                 return;
             _sent.Clear();
         }
@@ -128,17 +128,17 @@ internal sealed class StatusOutbox(TimeProvider clock)
             foreach (var (task, status) in _sent)
                 _waiting.TryAdd(task, status);
             _sent.Clear();
-            (_number, _sentAs) = (0, 0);
+            (_number, _lastReport) = (0, 0);
             _isUrgent = true;
         }
     }
 
-    private TaskStatus ToSend(TaskStatus status) => status.State == TaskState.Running && _errorOfAll.Length > 0
-        ? status with { Error = _errorOfAll }
+    private TaskStatus ToSend(TaskStatus status) => status.State == TaskState.Running && _errorOverride.Length > 0
+        ? status with { Error = _errorOverride }
         : status;
 
     private static bool IsTransient(TaskState state) =>
         state is TaskState.Accepted or TaskState.Preparing or TaskState.Starting;
 
-    private TimeSpan WaitLeft() => _isUrgent ? TimeSpan.Zero : Passing - clock.GetElapsedTime(_waitingSince);
+    private TimeSpan WaitLeft() => _isUrgent ? TimeSpan.Zero : TransientDelay - clock.GetElapsedTime(_waitingSince);
 }

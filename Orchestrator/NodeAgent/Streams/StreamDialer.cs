@@ -75,7 +75,7 @@ internal sealed class StreamDialer(ClusterConnector connector) : IDisposable
         }
     }
 
-    /// <returns>the client that is not kept</returns>
+    /// <returns>the client to dispose</returns>
     private HttpClient? SwapIdle(string manager, HttpClient client)
     {
         lock (_lock)

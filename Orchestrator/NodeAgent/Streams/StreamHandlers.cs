@@ -26,14 +26,14 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
     public StreamHandler? For(StreamRequest request) => request switch
     {
         LogStreamRequest logs => OutputOnly((stream, ct) => LogSender.SendAsync(
-            stream, logs, (task, lines, life) => _reader.ReadAsync(task, logs.Options, lines, life), agent.Clock, ct)),
+            stream, logs, (task, lines, stop) => _reader.ReadAsync(task, logs.Options, lines, stop), agent.Clock, ct)),
         StatsStreamRequest stats => OutputOnly((stream, ct) => SendStatsAsync(stream, stats.Tasks, ct)),
         EngineStreamRequest when agent.Runtime is DockerRuntime docker =>
             (stream, ct) => EngineRelay.RunAsync(docker.Client, stream, ct),
         ExecStreamRequest or CopyStreamRequest or PortStreamRequest => _access.For(request),
         ImageStreamRequest image => images.For(image),
         ResticStreamRequest { Operation: ResticOperation.BackUpStopped, Volume: { } volume } restic => (stream, ct) =>
-            runners.StoppedReads.RunAsync(volume.EngineName, life => _restic.ServeAsync(restic, stream, life), ct),
+            runners.StoppedReads.RunAsync(volume.EngineName, stop => _restic.ServeAsync(restic, stream, stop), ct),
         ResticStreamRequest restic => (stream, ct) => _restic.ServeAsync(restic, stream, ct),
         VolumeTransferStreamRequest transfer => _transfers.For(transfer),
         AuditStreamRequest query when agent.Audit is { } log => OutputOnly(async (stream, ct) =>
@@ -63,35 +63,35 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         _ => null,
     };
 
-    /// <summary>Cancels a handler that reads nothing when the manager leaves: a quiet log would not notice.</summary>
+    /// <summary>Cancels a write-only handler when the manager disconnects: a quiet log would not notice.</summary>
     public static StreamHandler OutputOnly(StreamHandler send) => async (stream, ct) =>
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var closed = CancelOnCloseAsync();
         try
         {
-            await send(stream, life.Token);
-            await stream.CompleteWritesAsync(life.Token);
+            await send(stream, stop.Token);
+            await stream.CompleteWritesAsync(stop.Token);
             await closed;
         }
         finally
         {
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await closed.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         async Task CancelOnCloseAsync()
         {
-            await stream.WaitForCloseAsync(life.Token);
-            life.CancelSoon();
+            await stream.WaitForCloseAsync(stop.Token);
+            stop.CancelSoon();
         }
     };
 
     /// <summary>Sends each result as it arrives, so that one slow container does not hide the others.</summary>
     private async Task SendStatsAsync(NodeStream stream, ImmutableArray<TaskId> tasks, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Task<TaskStats?>[] readings = [.. tasks.Select(task => TryReadStatsAsync(task, life.Token))];
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Task<TaskStats?>[] readings = [.. tasks.Select(task => TryReadStatsAsync(task, stop.Token))];
         try
         {
             await foreach (var reading in Task.WhenEach(readings))
@@ -100,7 +100,7 @@ internal sealed class StreamHandlers(AgentContext agent, RunnerTable runners, Im
         }
         finally
         {
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await ((Task)Task.WhenAll(readings)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -10,8 +10,8 @@ namespace Orchestrator.NodeAgent.Streams;
 internal delegate Task StreamHandler(NodeStream stream, CancellationToken ct);
 
 /// <summary>
-/// Connects to the managers that invite this node, and runs a handler on each stream. Streams belong to the agent and
-/// not to its session, so they outlive a change of leader.
+/// Connects to the managers that request a stream from this node (an invitation), and runs a handler on each stream.
+/// Streams belong to the agent and not to its session, so they outlive a change of leader.
 /// </summary>
 /// <param name="handlerFor">returns null for a request that this agent cannot serve</param>
 internal sealed partial class StreamServer(AgentContext agent, Func<StreamRequest, StreamHandler?> handlerFor)
@@ -37,7 +37,7 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
                 foreach (var (id, work) in open)
                     if (work.IsCompleted)
                         open.Remove(id);
-                // A refusal needs a connection too, so refusals have a limit of their own.
+                // A rejection needs a connection too, so rejections have a limit of their own.
                 if (open.Count < agent.Options.MaxStreams * 2 && !open.ContainsKey(invitation.StreamId))
                     open[invitation.StreamId] =
                         RunStreamAsync(dialer, invitation, open.Count >= agent.Options.MaxStreams, ct);
@@ -55,7 +55,7 @@ internal sealed partial class StreamServer(AgentContext agent, Func<StreamReques
         await Task.Yield();
         try
         {
-            await new CallEnd(agent.Clock).AwaitAsync(life => ServeAsync(dialer, invitation, isOverLimit, life), ct);
+            await new CallEnd(agent.Clock).AwaitAsync(token => ServeAsync(dialer, invitation, isOverLimit, token), ct);
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {

@@ -30,7 +30,7 @@ internal sealed class TaskAccessHandlers(AgentContext agent, RunnerTable runners
         {
             var pid = await access.FindProcessAsync(container, ct);
             await AccessSession.ServeAsync(
-                client, client, (channel, life) => TaskPorts.ForwardAsync(pid, port.Port, channel, agent.Clock, life),
+                client, client, (channel, token) => TaskPorts.ForwardAsync(pid, port.Port, channel, agent.Clock, token),
                 ct);
         }),
         _ => null,

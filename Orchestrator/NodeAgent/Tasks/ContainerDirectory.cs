@@ -5,9 +5,9 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Lists all containers. Callers that arrive during a listing share the next one.</summary>
 internal sealed class ContainerDirectory(IContainerRuntime runtime, TimeProvider clock) : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly SemaphoreSlim _turn = new(1, 1);
+    private readonly SemaphoreSlim _listLock = new(1, 1);
     private readonly Lock _lock = new();
     private Listing? _next;
 
@@ -18,24 +18,24 @@ internal sealed class ContainerDirectory(IContainerRuntime runtime, TimeProvider
         Listing listing;
         lock (_lock)
             listing = _next ??= new Listing();
-        await _turn.WaitAsync(ct);
+        await _listLock.WaitAsync(ct);
         try
         {
             return listing.Result ??= await ListNowAsync(ct);
         }
         finally
         {
-            _turn.Release();
+            _listLock.Release();
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _listLock.Dispose();
 
     private async Task<IReadOnlyList<ContainerObservation>> ListNowAsync(CancellationToken ct)
     {
         lock (_lock)
             _next = null;
-        return await Timed.RunAsync(runtime.ListAsync, Limit, clock, ct);
+        return await Timed.RunAsync(runtime.ListAsync, ListTimeout, clock, ct);
     }
 
     private sealed class Listing

@@ -31,8 +31,8 @@ internal static class ContainerSetup
 
     /// <summary>Expands the command line of an exec probe. The parameters are those of <see cref="Apply"/>.</summary>
     public static ImmutableArray<string> CommandOfProbe(
-        ImmutableArray<string> words, ContainerSpec container, TemplateContext context, TaskFileStore files) =>
-        WithVariables(container, context, files, all => all.CommandOfProbe(words));
+        ImmutableArray<string> args, ContainerSpec container, TemplateContext context, TaskFileStore files) =>
+        WithVariables(container, context, files, all => all.CommandOfProbe(args));
 
     private static T WithVariables<T>(
         ContainerSpec container, TemplateContext context, TaskFileStore files, Func<ContainerVariables, T> use)
@@ -49,7 +49,7 @@ internal static class ContainerSetup
     }
 
     private static IEnumerable<ImmutableArray<string>> ExecProbes(IReadOnlyDictionary<string, string> labels) =>
-        ProbeOptions.Kinds.Select(kind => kind.Read(labels)).Where(probe => probe?.Way == ProbeWay.Exec)
+        ProbeOptions.Kinds.Select(kind => kind.Read(labels)).Where(probe => probe?.Way == ProbeKind.Exec)
             .Select(probe => ProbeSyntax.ArgumentsOf(probe!.Target));
 
     private static ContainerSpec WithGroup(ContainerSpec container, string group)

@@ -15,10 +15,10 @@ internal sealed partial class Doubles(AgentContext agent)
 
     private readonly Signal _found = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Doubles");
-    private ImmutableArray<TaskCopy> _running = [];
+    private ImmutableArray<DuplicateContainer> _running = [];
 
     /// <summary>Replaces the pending duplicates with those from the latest listing.</summary>
-    public void Take(ImmutableArray<TaskCopy> running)
+    public void Take(ImmutableArray<DuplicateContainer> running)
     {
         ImmutableInterlocked.InterlockedExchange(ref _running, running);
         if (!running.IsEmpty)
@@ -49,7 +49,7 @@ internal sealed partial class Doubles(AgentContext agent)
         }
     }
 
-    private async Task StopAsync(TaskCopy found, CancellationToken ct)
+    private async Task StopAsync(DuplicateContainer found, CancellationToken ct)
     {
         LogStops(found.ContainerId, found.Task.TaskId.Value);
         try
@@ -79,4 +79,4 @@ internal sealed partial class Doubles(AgentContext agent)
 }
 
 /// <param name="Task">the task whose labels the container has</param>
-internal sealed record TaskCopy(TaskRecord Task, string ContainerId);
+internal sealed record DuplicateContainer(TaskRecord Task, string ContainerId);

@@ -5,10 +5,10 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// What the agent and <see cref="LockedFence"/> tell each other. The files hold no secret and are never encrypted. They
-/// need no flush, because no task survives the host.
+/// The files through which the agent and <see cref="LockedFence"/> share the exclusive tasks and their fencing (forced
+/// stop). They hold no secret and are never encrypted. They need no flush, because no task survives the host.
 /// </summary>
-/// <param name="directory">the agent's</param>
+/// <param name="directory">the agent's data directory</param>
 internal sealed partial class ExclusiveTaskFiles(string directory, ILogger log)
 {
     /// <summary>A line for each exclusive task: its id, and its stop grace period in ticks.</summary>

@@ -7,8 +7,8 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Runs exclusive tasks only while the node holds a lease. They start once the leader has responded, and are stopped
-/// when the lease expires.
+/// Runs exclusive tasks only while the node has a lease from the leader. Their start is held back until the leader has
+/// responded, and they are fenced (stopped) when the lease expires, because another node may then take over.
 /// </summary>
 internal sealed partial class Fence(AgentContext agent, RunnerTable runners, ManagerLease lease)
 {
@@ -28,7 +28,7 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     /// Without a lease, holds exclusive tasks in the Ready state until the leader responds. Call <see cref="Look"/>
     /// after applying the result.
     /// </summary>
-    public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(IsToRun) || !_held.IsEmpty
+    public AssignmentSet Hold(AssignmentSet set) => set.Put.Any(MustRun) || !_held.IsEmpty
         ? set with { Put = [.. set.Put.Select(Hold)] }
         : set;
 
@@ -47,13 +47,13 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private Assignment Hold(Assignment wanted)
     {
         _held.TryRemove(wanted.TaskId, out _);
-        if (!IsToRun(wanted) || wanted.Known.State.IsTerminal() || !lease.IsOver)
+        if (!MustRun(wanted) || wanted.Known.State.IsTerminal() || !lease.IsOver)
             return wanted;
         _held[wanted.TaskId] = wanted;
         return wanted with { Desired = TaskState.Ready };
     }
 
-    /// <summary>Until cancelled.</summary>
+    /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var files = new ExclusiveTaskFiles(agent.Options.DataDirectory, _log);
@@ -79,11 +79,11 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private static bool IsExclusive(TaskRecord task) => task is { Dropped: false, Fenced.Length: 0 }
         && !task.Status.State.IsTerminal()
         // After a crash, the saved state may lag behind the actual state.
-        && (IsToRun(task.Assignment)
+        && (MustRun(task.Assignment)
             || (task.Status.State >= TaskState.Starting
                 && ServiceOptions.Exclusive.Read(task.Assignment.ServiceLabels)));
 
-    private static bool IsToRun(Assignment wanted) => wanted.Desired is > TaskState.Ready and <= TaskState.Complete
+    private static bool MustRun(Assignment wanted) => wanted.Desired is > TaskState.Ready and <= TaskState.Complete
         && ServiceOptions.Exclusive.Read(wanted.ServiceLabels);
 
     [LoggerMessage(Level = LogLevel.Warning,

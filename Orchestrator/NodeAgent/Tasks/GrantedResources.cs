@@ -17,7 +17,7 @@ internal static class GrantedResources
                 ],
             };
 
-    /// <summary>A unit that is named by the path of a device is that device.</summary>
+    /// <summary>The resource units whose names are device paths.</summary>
     public static ImmutableArray<string> DevicesOf(ImmutableArray<GenericResource> granted) =>
         [.. granted.Select(resource => resource.Unit).Where(DevicePath.Is)];
 

@@ -4,12 +4,12 @@ using Orchestrator.NodeAgent.Secrets;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Finds out whether the host or the engine has ended a container. The exit code does not say: programs exit with 0 or
-/// any other code on SIGTERM. An exit that is first seen after such an event is attributed to the event.
+/// Detects whether a host or engine shutdown (an interruption) has ended a container. The exit code does not show it:
+/// programs exit with any code on SIGTERM. An exit that is first seen after such an event is attributed to the event.
 /// </summary>
 internal static class Interruptions
 {
-    /// <summary>The task would be reported as complete or failed.</summary>
+    /// <summary>True if the task would otherwise be reported as complete or failed.</summary>
     /// <param name="container">null if it does not exist</param>
     public static bool NeedsCheck(TaskRecord task, ContainerObservation? container)
     {
@@ -56,7 +56,7 @@ internal static class Interruptions
     {
         if ((task.Boot.Length > 0 && task.Boot != agent.Uptime().Boot) || await agent.IsHostStopping(agent.Clock, ct))
             return TaskErrorKind.HostEvent;
-        // Without a start time, the last status says when the container still existed.
+        // Without a start time, the last status gives a time at which the container still existed.
         var known = container with { StartedAt = container.StartedAt ?? task.Status.Timestamp };
         return agent.Runtime is IEngineRuntime engine && await engine.EndedWithEngineAsync(known, ct)
             ? TaskErrorKind.EngineEvent

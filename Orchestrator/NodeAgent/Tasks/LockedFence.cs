@@ -4,14 +4,15 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Does the work of <see cref="Fence"/> on a locked manager, which has no agent.</summary>
-/// <param name="directory">the agent's</param>
+/// <summary>Stops exclusive tasks after lease expiry, as <see cref="Fence"/> does, on a locked manager, which has no
+/// agent.</summary>
+/// <param name="directory">the agent's data directory</param>
 internal sealed partial class LockedFence(string directory, Func<HostUptime> uptime, TimeProvider time, ILogger log)
 {
-    /// <summary>For a call to the runtime, in addition to a task's stop grace period.</summary>
-    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(10);
+    /// <summary>The timeout of a runtime call, in addition to a task's stop grace period.</summary>
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>A timer cannot hold every grace period.</summary>
+    /// <summary>Longer grace periods could overflow a timer.</summary>
     private static readonly TimeSpan LongestGrace = TimeSpan.FromDays(1);
 
     private readonly ExclusiveTaskFiles _files = new(directory, log);
@@ -28,7 +29,7 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         var graces = _files.Load();
         try
         {
-            using var limit = new CancellationTokenSource(CallLimit, time);
+            using var limit = new CancellationTokenSource(CallTimeout, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
             var running = (await runtime.ListAsync(either.Token))
                 .Where(task => task.State == ContainerState.Running && graces.ContainsKey(task.TaskId)).ToArray();
@@ -52,10 +53,10 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         IContainerRuntime runtime, IGrouping<TaskId, ContainerObservation> task, TimeSpan grace, CancellationToken ct)
     {
         LogFenced(task.Key.Value);
-        using var limit = new CancellationTokenSource(grace < LongestGrace ? grace + CallLimit : LongestGrace, time);
+        using var limit = new CancellationTokenSource(grace < LongestGrace ? grace + CallTimeout : LongestGrace, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         var (began, left) = (time.GetTimestamp(), grace);
-        foreach (var stage in task.GroupBy(one => one.Member switch { "" => 0, PodRole.Pause => 2, _ => 1 })
+        foreach (var stage in task.GroupBy(member => member.Member switch { "" => 0, PodRole.Pause => 2, _ => 1 })
             .OrderBy(stage => stage.Key))
         {
             await Task.WhenAll(stage.Select(container => runtime.StopAsync(container.ContainerId, left, either.Token)));

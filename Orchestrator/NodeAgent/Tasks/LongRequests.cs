@@ -3,9 +3,9 @@ using MessagePack;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// A stopping task has left the routes, and proxies may hold all other requests until it has ended. If a request takes
-/// long, the task reports <see cref="TaskStatus.AwaitsLongRequest"/> to get new ones meanwhile. Then it leaves the
-/// routes again, and the new requests get their own grace period. Pure.
+/// A stopping task has left load balancing, and proxies may queue all other requests until it has ended. If a request
+/// takes long, the task reports <see cref="TaskStatus.AwaitsLongRequest"/> to get new ones meanwhile. Then it leaves
+/// load balancing again, and the new requests get their own grace period. Pure.
 /// </summary>
 [MessagePackObject]
 public sealed record LongRequests
@@ -13,9 +13,9 @@ public sealed record LongRequests
     /// <summary>Proxies end the streams of an interrupted service after 5 s, so what remains is a request.</summary>
     private static readonly TimeSpan Threshold = TimeSpan.FromSeconds(6);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>When the task first left the routes. It returns to them only within a grace period from then.</summary>
+    /// <summary>When the task first left load balancing. It rejoins only within a grace period from then.</summary>
     [Key(0)] public DateTimeOffset Since { get; init; }
 
     /// <summary>The peers of the requests that are awaited, or that have had their grace period.</summary>
@@ -31,7 +31,7 @@ public sealed record LongRequests
         if (task.LongRequests is not null && now >= since && now < since + TaskStepper.RotationLimit)
             return new Step.Wait(since + TaskStepper.RotationLimit);
         var first = task.LongRequests?.Since ?? since;
-        // Leaving the routes a second time takes longer than the rest of a short grace period.
+        // Leaving load balancing a second time takes longer than the rest of a short grace period.
         if (seen.Requests.IsEmpty || now - since < Threshold || now + Threshold > first + task.Grace)
             return null;
         var awaited = new LongRequests { Since = first, Peers = seen.Requests };
@@ -42,7 +42,7 @@ public sealed record LongRequests
     {
         if (now < since || now >= since + task.Grace || (seen.ProbedAt is not null && !seen.Answers))
             return Report(task, isAwaiting: false, now) with { DrainingSince = now };
-        return seen.ProbedAt + Pause is { } next && next > now
+        return seen.ProbedAt + PollInterval is { } next && next > now
             ? new Step.Wait(next) { IsWatching = true }
             : new Step.Drain(seen.Container, now, OnlyUnserved: true)
             {

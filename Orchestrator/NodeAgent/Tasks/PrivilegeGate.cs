@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Enforces this node's settings itself: the scheduler's description of the node may be outdated.</summary>
 internal static class PrivilegeGate
 {
-    /// <summary>The abilities that tell the scheduler what the settings allow.</summary>
+    /// <summary>The host access that this node allows, as reported to the scheduler.</summary>
     public static AgentAbilities Allowed(AgentContext agent) =>
         RunsProcesses(agent) ? AgentAbilities.None : agent.Options.AllowedHostAccess;
 

@@ -119,7 +119,7 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         if (listed?.Any(task.IsOwn) == false && Interruptions.NeedsCheck(task, null))
             listed = null;
         isFresh &= listed?.Any(container => Interruptions.NeedsCheck(task, container)) != true;
-        var view = TaskProgress.TakeUp(task, listed, isFresh);
+        var view = TaskProgress.NewView(task, listed, isFresh);
         _anyShares |= !task.Assignment.Shared.IsEmpty;
         var runner = new TaskRunner(view, agent, calls, events with { StatusChanged = StatusChanged })
         {

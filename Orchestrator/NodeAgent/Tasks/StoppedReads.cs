@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// Keeps the backups of stopped volumes apart from tasks that resume. A read registers before it checks the tasks, and
-/// a task records that it resumes before it ends the reads, so one of them always sees the other.
+/// Prevents a task from resuming while a backup reads its volumes. A read registers before it checks the tasks, and a
+/// task records that it resumes before it ends the reads, so one of them always sees the other.
 /// </summary>
 internal sealed class StoppedReads(Func<ImmutableArray<TaskRecord>> tasks)
 {
@@ -15,16 +15,16 @@ internal sealed class StoppedReads(Func<ImmutableArray<TaskRecord>> tasks)
     /// <exception cref="IOException">a task has resumed already</exception>
     public async Task RunAsync(string volume, Func<CancellationToken, Task> read, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var entry = new Read(volume);
         _reads[entry] = true;
         try
         {
             if (tasks().Any(task => InPlaceStepper.HasResumed(task, volume)))
                 throw new IOException($"a task that uses volume {volume} has started again");
-            var reading = read(life.Token);
+            var reading = read(lifetime.Token);
             if (await Task.WhenAny(reading, entry.MustEnd.Task) != reading)
-                await life.CancelAsync();
+                await lifetime.CancelAsync();
             await reading;
         }
         finally

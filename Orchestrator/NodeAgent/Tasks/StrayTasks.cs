@@ -1,12 +1,12 @@
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>
-/// The managers do not wait for a task that they know as ended, or have forgotten. Its container may run nevertheless:
-/// after <c>docker restart</c>, a restore of the cluster, or when the node was given up. Pure.
+/// The managers do not wait for a task that they consider ended, or have deleted. Its container may still run: after
+/// <c>docker restart</c>, after a restore of the cluster, or when the managers considered the node lost. Pure.
 /// </summary>
 internal static class StrayTasks
 {
-    /// <summary>The task is a writer, and must not start before such a predecessor has stopped.</summary>
+    /// <summary>Whether the task needs exclusive write access, and such a predecessor may still be running.</summary>
     /// <param name="others">the tasks of the node</param>
     public static bool Block(IEnumerable<TaskAndContainer> others, Assignment task) =>
         WritableMounts.NeedSingleWriter(task.Template, null) && others.Any(other => MayRun(other)

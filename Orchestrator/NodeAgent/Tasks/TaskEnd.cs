@@ -24,7 +24,7 @@ internal static class TaskEnd
         (stopped with { State = TaskState.Failed, Message = "failed" })
             .WithError(TextOf(TaskErrorKind.HostEvent), TaskError.Of(TaskErrorKind.HostEvent));
 
-    /// <summary>The task did not fail. The managers replace it as if its node were lost.</summary>
+    /// <summary>For a task that its node had to stop. The managers replace it as if the node were lost.</summary>
     /// <param name="container">null when there never was one</param>
     public static TaskStatus OfFenced(TaskRecord task, ContainerObservation? container, DateTimeOffset now) =>
         Status(TaskState.Orphaned, "stopped", container, now) with { Error = task.Fenced };
@@ -48,7 +48,7 @@ internal static class TaskEnd
             ? Failed(ended, now).WithError(TextOf(kind) + Suffix(ended.Error), TaskError.Of(kind))
             : null;
 
-    /// <summary>The refusal of a call that an interruption has made impossible.</summary>
+    /// <summary>The error for a call that a host or engine shutdown has made impossible.</summary>
     public static RuntimeException Refusal(TaskErrorKind interruption) =>
         new(RuntimeFailure.Rejected, TextOf(interruption)) { Details = TaskError.Of(interruption) };
 
@@ -77,7 +77,7 @@ internal static class TaskEnd
         Container = task.Status.Container,
     };
 
-    /// <summary>For an init container or sidecar.</summary>
+    /// <summary>Describes the exit of an init container or sidecar.</summary>
     public static string ExitOf(ContainerObservation ended) => $"exit code {CodeOf(ended)}{Details(ended)}";
 
     private static TaskStatus Failed(ContainerObservation ended, DateTimeOffset now) =>

@@ -7,7 +7,7 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>A task and what is known of its container.</summary>
+/// <summary>A task and the last observation of its container.</summary>
 public sealed record TaskAndContainer(TaskRecord Task, ContainerFinding Seen);
 
 /// <summary>Pure functions that apply the outcome of a step to a task's state.</summary>
@@ -16,13 +16,13 @@ public static class TaskProgress
     /// <summary>The retry backoff while the runtime does not respond.</summary>
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(8));
 
-    /// <summary>No retry is further away, unless the host's clock was set back.</summary>
+    /// <summary>The maximum retry delay. A later retry time means that the host's clock was set back.</summary>
     public static TimeSpan LongestPause => Retry.Cap;
 
     /// <summary>Builds the initial state of a new task, or of a task restored after an agent restart.</summary>
     /// <param name="listed">containers with the task's labels; null if no listing is available</param>
     /// <param name="isFresh">whether the listing is current; a stale one gives the container ID only</param>
-    public static TaskAndContainer TakeUp(TaskRecord task, ImmutableArray<ContainerObservation>? listed, bool isFresh)
+    public static TaskAndContainer NewView(TaskRecord task, ImmutableArray<ContainerObservation>? listed, bool isFresh)
     {
         if (listed is not { } containers)
             return new TaskAndContainer(task, ContainerFinding.Unknown);
@@ -94,13 +94,13 @@ public static class TaskProgress
                     : view.Seen,
             };
         // An inspection between retries of another call does not reset the backoff.
-        var isBetween = call is Step.Inspect or Step.Locate
+        var isRetrying = call is Step.Inspect or Step.Locate
             && (view.Task.Status.State < TaskState.Running || view.Task.Unhealthy || InPlaceStepper.IsDown(view.Task));
-        var task = view.Task with { Failures = isBetween ? view.Task.Failures : 0, RetryAt = null };
+        var task = view.Task with { Failures = isRetrying ? view.Task.Failures : 0, RetryAt = null };
         if (call is Step.Prepare)
             task = task.Prepared(found?.Notice ?? "");
         else if (call is Step.Start or StartMember && found is { Notice.Length: > 0 })
-            task = task with { Notice = found.Notice, HasUnappliedUploads = true }; // the only notice of a start
+            task = task with { Notice = found.Notice, HasUnappliedUploads = true }; // a start has no other notice
         return call switch
         {
             Step.Prepare or Step.Inspect or Step.Locate => new TaskAndContainer(
@@ -131,10 +131,10 @@ public static class TaskProgress
                 view with { Seen = ContainerFinding.Absent },
             RuntimeFailure.Rejected when call is Step.Prepare or Step.Start or RestartTask && !view.Task.Dropped =>
                 view with { Task = view.Task.WithStatus(TaskEnd.Refused(view.Task, error, moment.Now)) },
-            _ => Again(view, call, error, moment),
+            _ => Defer(view, call, error, moment),
         };
 
-    private static TaskAndContainer Again(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
+    private static TaskAndContainer Defer(TaskAndContainer view, Step.Call call, RuntimeException error, Moment moment)
     {
         var failures = view.Task.Failures + 1;
         var task = view.Task with

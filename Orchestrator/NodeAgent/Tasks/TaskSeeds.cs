@@ -6,21 +6,21 @@ using Orchestrator.NodeAgent.Secrets;
 
 namespace Orchestrator.NodeAgent.Tasks;
 
-/// <summary>Applies <see cref="VolumeSeed"/> to the volumes of a container, on either runtime.</summary>
+/// <summary>Writes uploaded files into a container's volumes (<see cref="VolumeSeed"/>), on either runtime.</summary>
 internal sealed class TaskSeeds(AgentContext agent)
 {
-    /// <summary>Outlasts a task that has a file open only briefly.</summary>
+    /// <summary>Enough to wait out a task that has a file open only briefly.</summary>
     private const int Attempts = 3;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly KeyedGate _volumes = new();
+    private readonly KeyedLock _volumes = new();
 
     /// <summary>The tasks of this node.</summary>
     public Func<ImmutableArray<TaskRecord>> Tasks { get; set; } = static () => [];
 
-    /// <summary>Just before the start, when a predecessor that writes to the volume has stopped.</summary>
-    /// <param name="task">the view of the container</param>
+    /// <summary>Runs just before the start, when a predecessor that writes to the volume has stopped.</summary>
+    /// <param name="task">the assignment as it applies to this container</param>
     /// <returns>a notice for the task; empty if all volumes have their uploads</returns>
     public async Task<string> ApplyAsync(Assignment task, string member, CancellationToken ct)
     {
@@ -33,7 +33,7 @@ internal sealed class TaskSeeds(AgentContext agent)
         {
             if (container.VolumeFor(secret) is not { } mount)
                 continue;
-            using var turn = await _volumes.EnterAsync(mount.Source, ct);
+            using var volumeLock = await _volumes.EnterAsync(mount.Source, ct);
             try
             {
                 var seed = await SeedAsync(task.TaskId, mount, uploads.EntriesOf(secret), ct);
@@ -59,7 +59,7 @@ internal sealed class TaskSeeds(AgentContext agent)
         {
             if (attempt == Attempts)
                 return false;
-            await Task.Delay(Pause, agent.Clock, ct);
+            await Task.Delay(RetryDelay, agent.Clock, ct);
         }
         return true;
     }
@@ -74,16 +74,16 @@ internal sealed class TaskSeeds(AgentContext agent)
         };
         if (agent.Runtime is not IVolumeRuntime runtime || await runtime.LocateVolumeAsync(volume, ct) is not { } path)
             throw new IOException("the volume does not exist");
-        var placed = Placed(entries, mount);
+        var named = WithTargetNames(entries, mount);
         var mounted = SubpathsInUse(mount.Source, starting);
 
-        // The user of a volume's only file need not be a task.
-        if (placed is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
+        // A container that is not a task may also have the volume's only file mounted.
+        if (named is [{ Kind: BundleKind.Regular } file] && await runtime.FindVolumeUserAsync(volume, ct) is not null)
             mounted.Add(file.Name);
-        return new VolumeSeed(path, placed) { Mounted = mounted };
+        return new VolumeSeed(path, named) { Mounted = mounted };
     }
 
-    /// <param name="volume">the engine's name</param>
+    /// <param name="volume">its name in the engine</param>
     private HashSet<string> SubpathsInUse(string volume, TaskId starting) =>
     [
         .. from task in Tasks()
@@ -94,7 +94,7 @@ internal sealed class TaskSeeds(AgentContext agent)
     ];
 
     /// <summary>A single file is named by the mount's subpath.</summary>
-    private static List<BundleEntry> Placed(List<BundleEntry> entries, Mount mount)
+    private static List<BundleEntry> WithTargetNames(List<BundleEntry> entries, Mount mount)
     {
         if (entries is not [{ Kind: BundleKind.Regular } file])
             return entries;

@@ -241,7 +241,7 @@ internal sealed partial class Worker : IDisposable
                 var isSynced = Volatile.Read(ref _isSynced);
                 Reconcile(await _directory.ListAsync(ct));
                 if (isSynced)
-                    await _runners.Scratch.KeepOnlyAsync(task => _runners.Find(task) is not null, ct);
+                    await _runners.Scratch.DeleteUnknownAsync(task => _runners.Find(task) is not null, ct);
             }
             catch (RuntimeException e)
             {
@@ -256,7 +256,7 @@ internal sealed partial class Worker : IDisposable
     private void Reconcile(IReadOnlyList<ContainerObservation> listed)
     {
         var containers = listed.ToLookup(container => container.TaskId);
-        var duplicates = ImmutableArray.CreateBuilder<TaskCopy>();
+        var duplicates = ImmutableArray.CreateBuilder<DuplicateContainer>();
         foreach (var runner in _runners.All())
         {
             var (task, seen) = runner.View;
@@ -265,7 +265,7 @@ internal sealed partial class Worker : IDisposable
             if (NeedsInspection(task, seen, byOwnership[true]))
                 runner.Hint();
             duplicates.AddRange(byOwnership[false].Where(container => container.State == ContainerState.Running)
-                .Select(container => new TaskCopy(task, container.ContainerId)));
+                .Select(container => new DuplicateContainer(task, container.ContainerId)));
         }
         _duplicates.Take(duplicates.DrainToImmutable());
         if (!Volatile.Read(ref _isSynced))

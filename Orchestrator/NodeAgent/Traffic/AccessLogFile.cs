@@ -12,7 +12,7 @@ internal sealed class AccessLogFile(SafeFileHandle handle) : IDisposable
     /// <summary>Longer lines are skipped.</summary>
     private const int MaxLineBytes = 256 * 1024;
 
-    /// <summary>Of the first line that has not been read.</summary>
+    /// <summary>The offset of the first unread line.</summary>
     public long Offset { get; set; }
 
     public long Length => RandomAccess.GetLength(handle);

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// <param name="directory">see <see cref="ProxyFiles"/></param>
 internal sealed class RequestMeter(string directory, TimeProvider time)
 {
-    private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ProxyControl _control = new(directory, time);
     private readonly RequestArrivals _arrivals = new();
@@ -16,7 +16,7 @@ internal sealed class RequestMeter(string directory, TimeProvider time)
     /// <returns>null if the rates are unknown</returns>
     public async Task<ImmutableArray<RequestSample>?> SampleAsync(CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(ReadLimit, time);
+        using var timeout = new CancellationTokenSource(ReadTimeout, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {

@@ -8,21 +8,21 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// <param name="directory">see <see cref="ProxyFiles"/></param>
 public sealed class TrafficMeter(string directory, TimeProvider time) : IDisposable
 {
-    private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan MinWindow = TimeSpan.FromSeconds(1);
 
     private readonly ProxyControl _control = new(directory, time);
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _readLock = new(1);
     private readonly DateTimeOffset _epoch = time.GetUtcNow();
     private readonly long _started = time.GetTimestamp();
 
-    private readonly TrafficLedger _ledger = new(
+    private readonly TrafficAccumulator _totals = new(
         skipsFirst: Directory.Exists(directory) && Directory.GetFiles(directory, ProxyFiles.SocketPattern).Length > 0);
 
     internal RequestMeter Rates { get; } = new(directory, time);
 
     /// <returns>null without a proxy, or if it does not respond</returns>
-    public Task<TrafficTotals?> ReadTotalsAsync(CancellationToken ct) => ReadAsync(_ledger.Totals, _ => null, ct);
+    public Task<TrafficTotals?> ReadTotalsAsync(CancellationToken ct) => ReadAsync(_totals.Totals, _ => null, ct);
 
     /// <summary>Takes a second if no earlier reading is recent enough to yield a rate.</summary>
     public async Task<NodeTraffic> ReadAsync(TrafficStreamRequest request, CancellationToken ct)
@@ -35,40 +35,40 @@ public sealed class TrafficMeter(string directory, TimeProvider time) : IDisposa
 
         NodeTraffic Report() => new()
         {
-            Requests = request.AttemptsOf.IsEmpty ? _ledger.Recent() : [],
-            Window = _ledger.Window,
-            Attempts = [.. _ledger.Attempts.Where(row => request.AttemptsOf.Contains(row.Service))],
+            Requests = request.AttemptsOf.IsEmpty ? _totals.Recent() : [],
+            Window = _totals.Window,
+            Attempts = [.. _totals.Attempts.Where(row => request.AttemptsOf.Contains(row.Service))],
             Epoch = _epoch,
-            Ejected = _ledger.Ejected,
+            Ejected = _totals.Ejected,
         };
 
         static NodeTraffic Failed(string error) => new() { Error = error };
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _readLock.Dispose();
 
     private async Task<T> ReadAsync<T>(Func<T> result, Func<string, T> failure, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(ReadLimit, time);
+        using var timeout = new CancellationTokenSource(ReadTimeout, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            // Readings must reach the ledger in their order: an older one would look like a reset.
-            await _turn.WaitAsync(limit.Token);
+            // Readings must be added in order: an older one would look like a counter reset.
+            await _readLock.WaitAsync(limit.Token);
             try
             {
                 var reports = await _control.SendAsync(new ProxyRequest { WantsTraffic = true }, limit.Token);
-                _ledger.Add(reports, await ReadNamesAsync(limit.Token), time.GetElapsedTime(_started));
+                _totals.Add(reports, await ReadNamesAsync(limit.Token), time.GetElapsedTime(_started));
                 return result();
             }
             finally
             {
-                _turn.Release();
+                _readLock.Release();
             }
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return failure($"its proxy did not respond within {ReadLimit.TotalSeconds:0} s");
+            return failure($"its proxy did not respond within {ReadTimeout.TotalSeconds:0} s");
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException
             or NetworkException or ObjectDisposedException)

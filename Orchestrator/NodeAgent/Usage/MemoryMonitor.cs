@@ -14,7 +14,7 @@ internal sealed class MemoryMonitor(FreeSpaceThreshold threshold)
     public string Pressure { get; private set; } = "";
 
     /// <param name="now">monotonic</param>
-    /// <returns>the bytes that are missing to the threshold</returns>
+    /// <returns>how many bytes the available memory is below the threshold</returns>
     public long Observe(long totalBytes, long availableBytes, TimeSpan now)
     {
         var minimum = threshold.BytesOf(totalBytes);

@@ -12,7 +12,7 @@ internal sealed class TaskSampler(IContainerRuntime runtime, KernelFiles files, 
 {
     internal const int RuntimeReadsPerSecond = 5;
 
-    /// <summary>For all runtime calls of a round: a hung engine must not delay the other samples.</summary>
+    /// <summary>The timeout of all runtime calls of a round: a hung engine must not delay the other samples.</summary>
     internal static readonly TimeSpan RuntimeLimit = TimeSpan.FromSeconds(1);
 
     private const int ConcurrentCalls = 4;

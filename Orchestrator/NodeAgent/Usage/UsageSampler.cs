@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Usage;
 
 /// <summary>
-/// Samples the node in the period that the leader has requested, and not at all for an older leader. It continues
-/// between sessions, so that a new leader gets rates within one period.
+/// Samples the node at the interval that the leader has requested, and not at all for a leader of an older version. It
+/// continues between sessions, so that a new leader gets rates within one period.
 /// </summary>
 internal sealed partial class UsageSampler
 {
@@ -62,20 +62,20 @@ internal sealed partial class UsageSampler
         while (true)
         {
             ct.ThrowIfCancellationRequested();
-            var wanted = TimeSpan.FromTicks(Interlocked.Read(ref _periodTicks));
-            if (wanted == TimeSpan.Zero)
+            var requested = TimeSpan.FromTicks(Interlocked.Read(ref _periodTicks));
+            if (requested == TimeSpan.Zero)
             {
-                period = wanted;
+                period = requested;
                 Announce("");
                 await _periodChanged.WaitAsync(ct);
             }
-            else if (wanted == period && Now < due)
+            else if (requested == period && Now < due)
                 await _periodChanged.WaitAsync(due - Now + TimeSpan.FromMilliseconds(1), ct);
             else
             {
-                // All nodes learn of a new period at once, and should not report at once from then on.
-                due = Now + (wanted == period ? wanted : wanted * (0.5 + (_agent.Chance.Next() / 2)));
-                period = wanted;
+                // Jitter: all nodes learn of a new period at once, and should not report in lockstep.
+                due = Now + (requested == period ? requested : requested * (0.5 + (_agent.Chance.Next() / 2)));
+                period = requested;
                 await TrySampleAsync(period, ct);
             }
         }

@@ -48,7 +48,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
             await (isDone ? _requested.WaitAsync(ct) : _requested.WaitAsync(RetryDelay, ct));
             var requests = _requests.Removals;
             results.RemoveAll(result => requests.All(request => request.Id != result.Removal));
-            foreach (var request in requests.ExceptBy([.. results.Select(result => result.Removal)], one => one.Id))
+            foreach (var request in requests.ExceptBy([.. results.Select(result => result.Removal)], item => item.Id))
                 if (await TryRemoveAsync(runtime, request, ct) is { } result)
                     results.Add(result);
             monitor.ReportRemovals([.. results]);
@@ -92,7 +92,7 @@ internal sealed partial class VolumeAgent(AgentContext agent, EngineMonitor moni
         }
     }
 
-    /// <returns>null: to be retried</returns>
+    /// <returns>null if the removal must be retried</returns>
     private async Task<VolumeRemovalResult?> TryRemoveAsync(
         IVolumeRuntime runtime, VolumeRemoval request, CancellationToken ct)
     {

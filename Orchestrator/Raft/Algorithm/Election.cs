@@ -29,7 +29,7 @@ internal sealed class Election(RaftState state)
     public void Tick(Predicate<MemberId> isHostUp)
     {
         var isLeaderBusy = IsHeartbeatLate && isHostUp(state.Leader);
-        // The leader's host can only fail to acknowledge something that was sent.
+        // Probe the leader: its host can only fail to acknowledge something that was sent.
         if (isLeaderBusy && state.Timer.Silent % state.Options.HeartbeatTicks == 0)
             state.Outbox.SendImmediately(new Message.ReadIndex(state.Self, state.Leader, state.Term, ProbeTicket));
         state.Timer.Tick(isLeaderBusy);
@@ -41,7 +41,7 @@ internal sealed class Election(RaftState state)
             state.ForgetLeader();
     }
 
-    /// <summary>A member that has stepped down refuses the probe, and gets no more grace.</summary>
+    /// <summary>A leader that has stepped down rejects the probe, which ends its grace period.</summary>
     public void OnProbeReply(Message.ReadIndexReply reply)
     {
         if (reply.Index == 0 && reply.From == state.Leader)
@@ -55,7 +55,7 @@ internal sealed class Election(RaftState state)
             Campaign(isTransfer: true);
     }
 
-    /// <summary>A vote request that would disrupt an active leader does not even raise the term.</summary>
+    /// <summary>A vote request that would disrupt an active leader is ignored, and does not raise the term.</summary>
     public bool Ignores(Message message) => message is Message.Vote { IsTransfer: false } && IsLed;
 
     public void OnPreVote(Message.PreVote request)
@@ -76,20 +76,20 @@ internal sealed class Election(RaftState state)
     public void OnPreVoteReply(Message.PreVoteReply reply)
     {
         if (reply.Granted && state.Role == RaftRole.PreCandidate && reply.Term == state.Term + 1)
-            Count(reply.From);
+            CountVote(reply.From);
     }
 
     public void OnVoteReply(Message.VoteReply reply)
     {
         if (reply.Granted && state.Role == RaftRole.Candidate)
-            Count(reply.From);
+            CountVote(reply.From);
     }
 
     /// <summary>Term and vote are durable: a candidate may count its own.</summary>
     public void OnHardStateDurable()
     {
         if (state.Role == RaftRole.Candidate)
-            Count(state.Self);
+            CountVote(state.Self);
     }
 
     private void StartPreVote()
@@ -97,7 +97,7 @@ internal sealed class Election(RaftState state)
         state.BecomePreCandidate();
         _granted.Clear();
         SendToVoters(to => new Message.PreVote(state.Self, to, state.Term + 1, state.Log.Last));
-        Count(state.Self);
+        CountVote(state.Self);
     }
 
     private void Campaign(bool isTransfer)
@@ -107,7 +107,7 @@ internal sealed class Election(RaftState state)
         SendToVoters(to => new Message.Vote(state.Self, to, state.Term, state.Log.Last, isTransfer));
     }
 
-    private void Count(MemberId voter)
+    private void CountVote(MemberId voter)
     {
         _granted.Add(voter);
         var votes = 0;

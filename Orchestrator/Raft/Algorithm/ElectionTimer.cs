@@ -21,7 +21,7 @@ internal sealed class ElectionTimer
 
     public bool IsOver => _elapsed >= _timeout;
 
-    /// <summary>The leader, if one is known, was heard from within the minimum election timeout.</summary>
+    /// <summary>The leader, if one is known, has sent a message within the minimum election timeout.</summary>
     public bool IsFresh => _elapsed < _electionTicks && !_leaderIsLost;
 
     /// <summary>Ticks since the last restart, including those of the grace period.</summary>

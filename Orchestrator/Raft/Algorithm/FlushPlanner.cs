@@ -38,7 +38,7 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
     }
 
     /// <summary>The next write; null if one is in flight or nothing is pending.</summary>
-    /// <param name="mayInstall">false while handed-out entries are unapplied, so the state cannot be replaced</param>
+    /// <param name="mayInstall">false while delivered entries are unapplied, so the state cannot be replaced</param>
     public Flush? Take(bool mayInstall)
     {
         if (_inFlight is not null)

@@ -1,12 +1,13 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>A follower's pending ReadIndex requests. Each completes exactly once, at the latest by timeout.</summary>
+/// <summary>A follower's pending ReadIndex requests, by ticket (request ID). Each completes exactly once, at the latest
+/// by timeout.</summary>
 internal sealed class FollowerReads(RaftState state)
 {
     private readonly LinkedList<ForwardedRead> _waiting = [];
     private readonly Dictionary<ulong, LinkedListNode<ForwardedRead>> _byTicket = [];
 
-    /// <summary>In ticks.</summary>
+    /// <summary>The current time in ticks.</summary>
     private long _now;
 
     private int TimeoutTicks => 2 * state.Options.ElectionTicks;

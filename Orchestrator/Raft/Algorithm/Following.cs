@@ -14,7 +14,7 @@ internal sealed class Following(RaftState state)
     private ulong _round;
 
     /// <summary>An acknowledgement is due once the entries are durable.</summary>
-    private bool _owesReply;
+    private bool _isAckPending;
 
     /// <summary>The log matches the leader's up to here. Committed entries always do: every leader has them.</summary>
     private ulong Verified => Math.Max(_matched, state.Commit);
@@ -31,19 +31,19 @@ internal sealed class Following(RaftState state)
         else if (append.Previous.Index > state.Commit && !state.Log.Contains(append.Previous))
             Reject(append.Previous);
         else
-            Take(append);
+            AppendEntries(append);
     }
 
     /// <summary>After a flush, sends the pending acknowledgement, if any.</summary>
     public void OnDurable()
     {
-        if (!_owesReply || _term != state.Term || state.Role != RaftRole.Follower || state.Leader.IsNone)
+        if (!_isAckPending || _term != state.Term || state.Role != RaftRole.Follower || state.Leader.IsNone)
             return;
         Accept();
-        _owesReply = state.Log.Durable < Verified;
+        _isAckPending = state.Log.Durable < Verified;
     }
 
-    private void Take(Message.Append append)
+    private void AppendEntries(Message.Append append)
     {
         if (append.Previous.Index >= state.Log.Base.Index && !state.Log.Contains(append.Previous))
             throw Conflict(append, append.Previous.Index);
@@ -53,17 +53,17 @@ internal sealed class Following(RaftState state)
             if (append.Entries[i].Index > state.Log.Base.Index && !state.Log.Contains(append.Entries[i].Position))
                 first = i;
         }
-        Replace(append, first);
+        AppendFrom(append, first);
         var end = append.Previous.Index + (ulong)append.Entries.Length;
         _matched = Math.Max(_matched, Math.Min(end, state.Log.Last.Index));
         state.CommitTo(Math.Min(append.Commit, Verified));
-        _owesReply |= append.Entries.Length > 0 && state.Log.Durable < Verified;
-        if (append.Entries.IsEmpty || !_owesReply)
+        _isAckPending |= append.Entries.Length > 0 && state.Log.Durable < Verified;
+        if (append.Entries.IsEmpty || !_isAckPending)
             Accept();
     }
 
     /// <summary>Appends from <paramref name="first"/> on, truncating conflicting uncommitted entries.</summary>
-    private void Replace(Message.Append append, int first)
+    private void AppendFrom(Message.Append append, int first)
     {
         if (first == append.Entries.Length)
             return;
@@ -87,7 +87,7 @@ internal sealed class Following(RaftState state)
     /// <summary>Until the term is durable, acknowledgements are deferred and merged into one.</summary>
     private void Accept()
     {
-        _owesReply |= !state.Disk.IsBound;
+        _isAckPending |= !state.Disk.IsBound;
         if (!state.Disk.IsBound)
             return;
         var match = Math.Min(Verified, state.Log.Durable);
@@ -110,7 +110,7 @@ internal sealed class Following(RaftState state)
         _term = state.Term;
         _matched = 0;
         _round = 0;
-        _owesReply = false;
+        _isAckPending = false;
     }
 
     private bool DetectDataLoss(Message.Append append)

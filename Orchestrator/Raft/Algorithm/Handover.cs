@@ -3,15 +3,15 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>A leadership transfer. The leader rejects proposals until it completes or times out.</summary>
 internal sealed class Handover(RaftState state)
 {
-    private ReplicationProgress? _to;
+    private ReplicationProgress? _target;
     private int _age;
     private bool _isSent;
 
-    public bool IsUnderWay => _to is not null;
+    public bool IsUnderWay => _target is not null;
 
     public void Begin(ReplicationProgress to)
     {
-        _to = to;
+        _target = to;
         _age = 0;
         _isSent = false;
         Advance();
@@ -20,15 +20,15 @@ internal sealed class Handover(RaftState state)
     /// <summary>Sends TimeoutNow as soon as the target has caught up.</summary>
     public void Advance()
     {
-        if (_to is null || _isSent || _to.Match < state.Log.Last.Index)
+        if (_target is null || _isSent || _target.Match < state.Log.Last.Index)
             return;
         _isSent = true;
-        state.Outbox.Send(new Message.TimeoutNow(state.Self, _to.Id, state.Term));
+        state.Outbox.Send(new Message.TimeoutNow(state.Self, _target.Id, state.Term));
     }
 
     public void Tick()
     {
-        if (_to is not null && ++_age >= state.Options.ElectionTicks)
-            _to = null;
+        if (_target is not null && ++_age >= state.Options.ElectionTicks)
+            _target = null;
     }
 }

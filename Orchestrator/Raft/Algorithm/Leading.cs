@@ -18,7 +18,7 @@ internal sealed class Leading
     /// <summary>Bytes of uncommitted entries.</summary>
     private long _uncommitted;
 
-    /// <summary>The latest read round. Appends carry it, so a reply proves contact after the round began.</summary>
+    /// <summary>The latest ReadIndex round. Appends carry it, so a reply proves contact after it began.</summary>
     private ulong _round;
 
     private int _sinceHeartbeat;
@@ -69,7 +69,7 @@ internal sealed class Leading
         if (!_table.HasActiveQuorum(isHostUp))
             _state.StepDown(StepDownCause.NoQuorum);
         else if (_diskLag >= ElectionTicks + _state.Options.GraceTicks)
-            Resign(StepDownCause.SlowDisk);
+            TransferAndStepDown(StepDownCause.SlowDisk);
     }
 
     /// <summary>Sends everything that has accumulated since the previous call.</summary>
@@ -133,11 +133,11 @@ internal sealed class Leading
         if (_table.Find(reply.From) is not { } progress)
             return;
         progress.Heard(Math.Min(reply.ReadRound, _round));
-        var moved = _replication.OnReply(progress, reply);
+        var hasAdvanced = _replication.OnReply(progress, reply);
         _transfer.Advance();
         _removals.OnReply(progress);
         ConfirmReads();
-        if (moved)
+        if (hasAdvanced)
             Commit();
     }
 
@@ -179,7 +179,7 @@ internal sealed class Leading
         if (_replication.Snapshots.Unreadable(read) || _state.IsSnapshotLost)
             return;
         if (_hasReplacedSnapshot)
-            Resign(StepDownCause.UnreadableSnapshot);
+            TransferAndStepDown(StepDownCause.UnreadableSnapshot);
         else
             _state.LoseSnapshot();
         _hasReplacedSnapshot = true;
@@ -213,11 +213,11 @@ internal sealed class Leading
         if (_removals.Expects(agreed))
             _removals.OnCommitted(++_round);
         if (!_state.Members.HasUncommitted && !_state.IsVoter)
-            Resign(StepDownCause.NoLongerVoter);
+            TransferAndStepDown(StepDownCause.NoLongerVoter);
     }
 
     /// <summary>Sends the final commit index, transfers leadership to the best voter, and steps down.</summary>
-    private void Resign(StepDownCause cause)
+    private void TransferAndStepDown(StepDownCause cause)
     {
         Send();
         if (_table.BestVoter(ElectionTicks) is { } successor)
@@ -228,7 +228,7 @@ internal sealed class Leading
     private void ConfirmReads()
     {
         if (_reads.IsConfirming)
-            _reads.Confirm(_table.Agreed(_round, static progress => progress.AnsweredRound));
+            _reads.Confirm(_table.Agreed(_round, static progress => progress.AckedRound));
     }
 
     /// <summary>A lagging voter would delay commits, so a promoted learner must be within one append.</summary>

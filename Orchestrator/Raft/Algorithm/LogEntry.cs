@@ -2,7 +2,7 @@ namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>One entry of the replicated log.</summary>
 /// <param name="Index">1 for the first, then without gaps</param>
-/// <param name="Term">never falls from one entry to the next</param>
+/// <param name="Term">never decreases from one entry to the next</param>
 internal readonly record struct LogEntry(ulong Index, ulong Term, EntryKind Kind, ReadOnlyMemory<byte> Payload)
 {
     public LogPosition Position => new(Index, Term);
@@ -11,7 +11,7 @@ internal readonly record struct LogEntry(ulong Index, ulong Term, EntryKind Kind
 /// <summary>The payload type. The numbers are stored and sent, and must never change.</summary>
 internal enum EntryKind : byte
 {
-    /// <summary>For the state machine.</summary>
+    /// <summary>A command for the state machine.</summary>
     Command = 1,
 
     /// <summary>The no-op entry with which a leader begins its term.</summary>

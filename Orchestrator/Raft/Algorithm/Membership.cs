@@ -115,21 +115,21 @@ internal static class MembershipChange
     };
 
     /// <summary>
-    /// One of: a learner added, a learner promoted, a voter demoted, a member removed, addresses changed; at least one
-    /// voter stays.
+    /// Whether the change is exactly one of: a learner added, a learner promoted, a voter demoted, a member removed, or
+    /// addresses changed. At least one voter must remain.
     /// </summary>
     public static bool IsOneStepFrom(this Membership next, Membership before)
     {
         if (!next.IsWellFormed() || next.Incarnation != before.Incarnation || next.Voters() == 0)
             return false;
-        var gone = before.Members.FirstOrDefault(member => next.Find(member.Id) is null);
+        var removed = before.Members.FirstOrDefault(member => next.Find(member.Id) is null);
         var added = next.Members.FirstOrDefault(member => before.Find(member.Id) is null);
         var toggled = next.Members.FirstOrDefault(
             member => before.Find(member.Id) is { } old && old.Votes != member.Votes);
-        return (gone, added, toggled) switch
+        return (removed, added, toggled) switch
         {
             (null, null, null) => next.IsBut(before, withAddresses: true) && !next.IsBut(before, withAddresses: false),
-            (not null, null, null) => next.IsBut(before.Remove(gone.Id), withAddresses: false),
+            (not null, null, null) => next.IsBut(before.Remove(removed.Id), withAddresses: false),
             (null, { Votes: false }, null) => !before.HasRemoved(added.Id)
                 && next.IsBut(before.Add(added.Id, added.Node, added.Address), withAddresses: false),
             (null, null, { Votes: true }) => next.IsBut(before.Promote(toggled.Id), withAddresses: false),

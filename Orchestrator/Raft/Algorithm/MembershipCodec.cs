@@ -36,7 +36,7 @@ internal static class MembershipCodec
         return bytes.ToArray();
     }
 
-    /// <exception cref="InvalidDataException">not the bytes of a membership</exception>
+    /// <exception cref="InvalidDataException">the bytes are not a valid membership</exception>
     public static Membership Decode(ReadOnlySpan<byte> bytes)
     {
         if (TryDecode(bytes, out var membership))
@@ -45,7 +45,7 @@ internal static class MembershipCodec
             "the membership data is invalid: it is damaged or was written by a newer version");
     }
 
-    /// <returns>false: not the bytes of a membership</returns>
+    /// <returns>false if the bytes are not a valid membership</returns>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out Membership membership)
     {
         var reader = new FieldReader(bytes);

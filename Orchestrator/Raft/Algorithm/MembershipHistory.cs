@@ -25,7 +25,7 @@ internal sealed class MembershipHistory
 
     public bool HasUncommitted => _known.Count > 1;
 
-    /// <summary>Belongs to the group, or would again if <see cref="Effective"/> were undone.</summary>
+    /// <summary>Whether the ID is a member, or would be one again if <see cref="Effective"/> were undone.</summary>
     public bool Has(MemberId id) =>
         Effective.Find(id) is not null || Previous.Find(id) is not null || Committed.Find(id) is not null;
 

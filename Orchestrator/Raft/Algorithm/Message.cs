@@ -79,8 +79,8 @@ internal abstract record Message(MemberId From, MemberId To, ulong Term)
     internal sealed record ForwardRefused(MemberId From, MemberId To, ulong Term, ulong Ticket, ProposeResult Why)
         : Message(From, To, Term);
 
-    /// <summary>A follower asks for the commit index, confirmed by a quorum.</summary>
-    /// <param name="Ticket">chosen by the sender, echoed; never used twice</param>
+    /// <summary>A follower requests the commit index, confirmed by a quorum.</summary>
+    /// <param name="Ticket">a request ID that the reply echoes; never reused</param>
     internal sealed record ReadIndex(MemberId From, MemberId To, ulong Term, ulong Ticket) : Message(From, To, Term);
 
     /// <param name="Index">0 if rejected: the receiver of the request is not, or no longer, the leader</param>
@@ -106,9 +106,9 @@ internal enum ProposeResult
     /// <summary>A leadership transfer is in progress; retry.</summary>
     Transferring = 4,
 
-    /// <summary>Membership only: another change is under way, or nothing of the leader's term is committed.</summary>
+    /// <summary>Membership only: another change is pending, or no entry of the leader's term is committed.</summary>
     ChangeInProgress = 5,
 
-    /// <summary>Membership only: not one step from the present one, or it names a removed member.</summary>
+    /// <summary>Membership only: not a single-server change, or it names a removed member.</summary>
     NotAllowed = 6,
 }

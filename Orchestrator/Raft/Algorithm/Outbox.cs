@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Everything that goes out with the next <see cref="Ready"/>.</summary>
+/// <summary>Collects the output for the next <see cref="Ready"/>.</summary>
 internal sealed class Outbox
 {
     /// <summary>More messages waiting for a flush mean a stalled disk. They are dropped, and peers retry.</summary>
@@ -11,13 +11,13 @@ internal sealed class Outbox
     private readonly List<ReadReady> _reads = [];
     private readonly List<SnapshotRead> _snapshotReads = [];
     private readonly List<RefusedForward> _refused = [];
-    private bool _holds;
+    private bool _isHolding;
     private bool _wantsSnapshot;
 
     /// <summary>Sends a message once this member's term and vote are durable.</summary>
     public void Send(Message message)
     {
-        if (!_holds)
+        if (!_isHolding)
             _messages.Add(message);
         else if (_held.Count < MaxHeld)
             _held.Add(message);
@@ -26,8 +26,8 @@ internal sealed class Outbox
     /// <summary>Sends a non-binding message without waiting for a flush.</summary>
     public void SendImmediately(Message message) => _messages.Add(message);
 
-    /// <summary>Holds later messages until the changed vote is durable.</summary>
-    public void Hold() => _holds = true;
+    /// <summary>Holds back later messages until the changed vote is durable.</summary>
+    public void Hold() => _isHolding = true;
 
     /// <summary>Discards the previous term's messages, and holds new ones until the term is durable.</summary>
     public void StartTerm()
@@ -35,13 +35,13 @@ internal sealed class Outbox
         _messages.Clear();
         _held.Clear();
         _snapshotReads.Clear();
-        _holds = true;
+        _isHolding = true;
     }
 
-    /// <summary>Term and vote are durable.</summary>
+    /// <summary>Sends the held-back messages, once term and vote are durable.</summary>
     public void Release()
     {
-        _holds = false;
+        _isHolding = false;
         _messages.AddRange(_held);
         _held.Clear();
     }

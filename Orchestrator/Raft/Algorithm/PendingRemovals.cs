@@ -19,7 +19,7 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
         }
     }
 
-    /// <param name="round">starts after the commit, so a reply to it proves that the member saw the commit</param>
+    /// <param name="round">a read round begun after the commit, so a reply proves that the member saw it</param>
     public void OnCommitted(ulong round)
     {
         foreach (var removal in _leaving)
@@ -33,7 +33,7 @@ internal sealed class PendingRemovals(RaftState state, ProgressTable table)
 
     public void OnReply(ReplicationProgress progress) =>
         End(removal => removal.Progress == progress && removal.Round > 0
-            && progress.AnsweredRound >= removal.Round && progress.Match >= removal.Index);
+            && progress.AckedRound >= removal.Round && progress.Match >= removal.Index);
 
     public void Tick()
     {

@@ -40,13 +40,13 @@ internal sealed class ProgressTable(RaftState state)
 
     /// <summary>The largest number that a quorum of voters has reached.</summary>
     /// <param name="own">this member's value</param>
-    /// <param name="of">selects a peer's value</param>
-    public ulong Agreed(ulong own, Func<ReplicationProgress, ulong> of)
+    /// <param name="valueOf">selects a peer's value</param>
+    public ulong Agreed(ulong own, Func<ReplicationProgress, ulong> valueOf)
     {
         var count = _voters.Length + (_selfVotes ? 1 : 0);
         Span<ulong> reached = count <= 16 ? stackalloc ulong[count] : new ulong[count];
         for (var i = 0; i < _voters.Length; i++)
-            reached[i] = of(_voters[i]);
+            reached[i] = valueOf(_voters[i]);
         if (_selfVotes)
             reached[^1] = own;
         return Quorum.Agreed(reached);
@@ -56,7 +56,7 @@ internal sealed class ProgressTable(RaftState state)
     public bool HasActiveQuorum(Predicate<MemberId> isHostUp)
     {
         var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);
-        // Asking the kernel costs a system call, so the common case does without.
+        // The host check costs a system call, so the common case skips it.
         return IsQuorum(peer => peer.Silent < timeout)
             || IsQuorum(peer => peer.Silent < timeout || (peer.Silent < timeout + grace && isHostUp(peer.Id)));
     }

@@ -18,7 +18,7 @@ internal sealed class RaftCore
     private readonly Election _election;
     private readonly SenderCheck _senders;
     private readonly Following _following;
-    private readonly SnapshotIntake _intake;
+    private readonly SnapshotReceiver _intake;
 
     /// <exception cref="ArgumentException">an option is out of its range</exception>
     /// <exception cref="InvalidDataException">a membership in the log cannot be read</exception>
@@ -28,7 +28,7 @@ internal sealed class RaftCore
         _election = new Election(_state);
         _senders = new SenderCheck(_state, _election);
         _following = new Following(_state);
-        _intake = new SnapshotIntake(_state, start.Received);
+        _intake = new SnapshotReceiver(_state, start.Received);
     }
 
     public RaftRole Role => _state.Role;
@@ -109,7 +109,7 @@ internal sealed class RaftCore
         _state.Leading?.Propose(command) ?? ProposeResult.NoLeader;
 
     /// <summary>Like <see cref="Propose"/>, but a follower forwards the command to the leader.</summary>
-    /// <param name="ticket">returned in <see cref="Ready.Refused"/> if the leader rejects the command</param>
+    /// <param name="ticket">a request ID, returned in <see cref="Ready.Refused"/> on rejection</param>
     public ProposeResult Forward(ReadOnlyMemory<byte> command, ulong ticket)
     {
         if (_state.Leading is { } leading)
@@ -133,7 +133,7 @@ internal sealed class RaftCore
         _state.Leading?.Transfer(to) ?? ProposeResult.NoLeader;
 
     /// <summary>Requests a read index. The result appears exactly once in <see cref="Ready.Reads"/>.</summary>
-    /// <param name="ticket">never used before</param>
+    /// <param name="ticket">a request ID that was never used before</param>
     public void Read(ulong ticket)
     {
         if (_state.Leading is { } leading)
@@ -168,7 +168,7 @@ internal sealed class RaftCore
     /// <summary>Reports that the state machine has applied all entries up to <paramref name="index"/>.</summary>
     public void Applied(ulong index) => _state.SetApplied(index);
 
-    /// <summary>The entries after an index that is applied, committed or not.</summary>
+    /// <summary>All entries, committed or not, after the given applied index.</summary>
     public ImmutableArray<LogEntry> EntriesAfter(ulong index) =>
         _state.Log.Slice(index + 1, _state.Log.Last.Index, int.MaxValue, int.MaxValue);
 
@@ -181,7 +181,7 @@ internal sealed class RaftCore
         _state.SnapshotTaken(position, keepFrom);
     }
 
-    /// <summary>Answers <see cref="Ready.SnapshotReads"/>.</summary>
+    /// <summary>Supplies a chunk that <see cref="Ready.SnapshotReads"/> requested.</summary>
     /// <param name="total">bytes of the whole snapshot</param>
     /// <param name="membership">as of the snapshot's position</param>
     public void SendChunk(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership) =>
@@ -243,7 +243,7 @@ internal sealed class RaftCore
         }
     }
 
-    /// <summary>A term has one leader, so messages from any other claimant are ignored.</summary>
+    /// <summary>A term has one leader, so leader messages from any other member are ignored.</summary>
     private bool MayLead(MemberId from) =>
         _state.Role != RaftRole.Leader && (_state.Leader.IsNone || _state.Leader == from);
 

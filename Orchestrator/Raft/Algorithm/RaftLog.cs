@@ -5,17 +5,17 @@ namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>
 /// The in-memory log after its compaction point (the base), and how much of it is durable.
-/// Invariants: base ≤ durable ≤ handed ≤ last.
+/// Invariants: base ≤ durable ≤ submitted (to a flush) ≤ last.
 /// </summary>
 internal sealed class RaftLog
 {
-    /// <summary>What an entry costs beside its payload, in bytes, so that empty ones have a limit too.</summary>
+    /// <summary>The bytes counted for an entry in addition to its payload, so that empty ones are limited.</summary>
     private const int EntryOverhead = 64;
 
     private readonly List<LogEntry> _entries = [];
 
-    /// <summary>Last index that was given to a flush.</summary>
-    private ulong _handed;
+    /// <summary>The last index that was submitted to a flush.</summary>
+    private ulong _submitted;
 
     /// <summary>The last index of the in-flight flush. Truncation lowers it, as other entries may follow.</summary>
     private ulong _inFlight;
@@ -36,7 +36,7 @@ internal sealed class RaftLog
                 Append(entry);
         }
         Invariant.Require(Last.Index >= snapshot.Index && Contains(snapshot), "the log joins the snapshot");
-        Durable = _handed = _inFlight = Last.Index;
+        Durable = _submitted = _inFlight = Last.Index;
     }
 
     /// <summary>The last compacted entry. Only its term is kept.</summary>
@@ -47,7 +47,7 @@ internal sealed class RaftLog
     /// <summary>The last durable index.</summary>
     public ulong Durable { get; private set; }
 
-    public bool HasUnflushed => _handed < Last.Index;
+    public bool HasUnflushed => _submitted < Last.Index;
 
     /// <summary>Bytes of an entry as the limits count them.</summary>
     public static int CostOf(int payload) => payload + EntryOverhead;
@@ -62,7 +62,7 @@ internal sealed class RaftLog
 
     public bool Contains(LogPosition position) => TermAt(position.Index) == position.Term;
 
-    /// <param name="index">of an entry that is kept, or of the base</param>
+    /// <param name="index">the index of a retained entry, or of the base</param>
     public LogPosition PositionAt(ulong index) =>
         new(index, TermAt(index) ?? throw new InvariantException($"entry {index} is not kept"));
 
@@ -83,16 +83,16 @@ internal sealed class RaftLog
         _entries.RemoveRange(keep, _entries.Count - keep);
         _recent = (0, 0, []);
         Durable = Math.Min(Durable, index - 1);
-        _handed = Math.Min(_handed, index - 1);
+        _submitted = Math.Min(_submitted, index - 1);
         _inFlight = Math.Min(_inFlight, index - 1);
     }
 
     /// <summary>Returns the entries that have not been passed to a flush yet.</summary>
     public ImmutableArray<LogEntry> TakeUnflushed()
     {
-        var first = _handed + 1;
-        _handed = _inFlight = Last.Index;
-        return Copy(first, (int)(_handed + 1 - first));
+        var first = _submitted + 1;
+        _submitted = _inFlight = Last.Index;
+        return Copy(first, (int)(_submitted + 1 - first));
     }
 
     /// <summary>Marks the in-flight flush as complete.</summary>
@@ -104,7 +104,7 @@ internal sealed class RaftLog
         _entries.Clear();
         _recent = (0, 0, []);
         Base = snapshot;
-        Durable = _handed = _inFlight = snapshot.Index;
+        Durable = _submitted = _inFlight = snapshot.Index;
     }
 
     /// <summary>Forgets the entries below <paramref name="index"/>.</summary>
@@ -119,7 +119,7 @@ internal sealed class RaftLog
     }
 
     /// <summary>Entries from an index on, until one of the limits is reached; at least one when there is one.</summary>
-    /// <param name="limit">no further entry is taken beyond it</param>
+    /// <param name="limit">the last index that may be included</param>
     public ImmutableArray<LogEntry> Slice(ulong from, ulong limit, int maxBytes, int maxEntries)
     {
         if (_recent.From == from && _recent.Last == limit)

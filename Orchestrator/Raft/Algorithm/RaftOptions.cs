@@ -7,7 +7,7 @@ internal sealed record RaftOptions
 {
     public required MemberId Self { get; init; }
 
-    /// <summary>For the random part of election timeouts.</summary>
+    /// <summary>The random seed for election timeouts.</summary>
     public required int Seed { get; init; }
 
     public int HeartbeatTicks { get; init; } = 2;
@@ -22,7 +22,7 @@ internal sealed record RaftOptions
     /// </summary>
     public int GraceTicks => 3 * ElectionTicks;
 
-    /// <summary>Bytes of one command.</summary>
+    /// <summary>The maximum size of one command.</summary>
     public int MaxEntryBytes { get; init; } = 8 * 1024 * 1024;
 
     /// <summary>An append takes no more entries once it reaches this size. One entry always fits.</summary>
@@ -41,10 +41,10 @@ internal sealed record RaftOptions
 
     public int SnapshotChunkBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>Reads that wait for a quorum; more are refused.</summary>
+    /// <summary>The maximum number of reads that wait for a quorum; more are rejected.</summary>
     public int MaxPendingReads { get; init; } = 4096;
 
-    /// <exception cref="ArgumentException">a value is out of its range, or two do not go together</exception>
+    /// <exception cref="ArgumentException">a value is out of range, or two values conflict</exception>
     public void Validate()
     {
         Invariant.Require(!Self.IsNone, "a member has an id");

@@ -5,8 +5,8 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>The state shared by the parts of a <see cref="RaftCore"/>, and its transitions.</summary>
 internal sealed class RaftState
 {
-    /// <summary>Last index that was handed out as committed.</summary>
-    private ulong _handed;
+    /// <summary>The last committed index that was delivered to the state machine.</summary>
+    private ulong _delivered;
 
     public RaftState(RaftOptions options, RecoveredState start)
     {
@@ -15,7 +15,7 @@ internal sealed class RaftState
         Log = new RaftLog(start.Snapshot, start.Entries);
         Disk = new FlushPlanner(Log, start.HardState);
         Snapshot = start.Snapshot;
-        Commit = Applied = _handed = start.Snapshot.Index;
+        Commit = Applied = _delivered = start.Snapshot.Index;
         Members = new MembershipHistory(start.Snapshot.Index, start.Membership);
         foreach (var entry in start.Entries)
         {
@@ -129,18 +129,18 @@ internal sealed class RaftState
     public ImmutableArray<LogEntry> TakeCommitted()
     {
         var ready = Math.Min(Commit, Log.Durable);
-        if (_handed >= ready || Disk.IsInstalling)
+        if (_delivered >= ready || Disk.IsInstalling)
             return [];
-        var entries = Log.Slice(_handed + 1, ready, Options.MaxAppendBytes, Options.MaxAppendEntries);
-        _handed = entries[^1].Index;
+        var entries = Log.Slice(_delivered + 1, ready, Options.MaxAppendBytes, Options.MaxAppendEntries);
+        _delivered = entries[^1].Index;
         return entries;
     }
 
-    public bool IsAllApplied => Applied == _handed;
+    public bool IsAllApplied => Applied == _delivered;
 
     public void SetApplied(ulong index)
     {
-        Invariant.Require(index <= _handed, "only what was handed out is applied");
+        Invariant.Require(index <= _delivered, "only what was handed out is applied");
         Applied = Math.Max(Applied, index);
     }
 
@@ -148,7 +148,7 @@ internal sealed class RaftState
     public void Install(Message.SnapshotChunk last)
     {
         (Snapshot, IsSnapshotLost) = (last.Position, false);
-        Commit = Applied = _handed = last.Position.Index;
+        Commit = Applied = _delivered = last.Position.Index;
         Members.Restart(last.Position.Index, last.Membership);
     }
 
@@ -169,9 +169,9 @@ internal sealed class RaftState
         Outbox.RequestSnapshot();
     }
 
-    public void LoseData(string what)
+    public void LoseData(string description)
     {
-        LostData = what;
+        LostData = description;
         StepDown(StepDownCause.LostData);
     }
 

@@ -68,7 +68,7 @@ internal readonly record struct HardState(ulong Term, MemberId Vote);
 /// <param name="Index">the read may proceed once this index is applied; 0 if no leader confirmed it</param>
 internal readonly record struct ReadReady(ulong Ticket, ulong Index);
 
-/// <param name="To">the member that waits for it</param>
+/// <param name="To">the member that waits for the chunk</param>
 /// <param name="Offset">in bytes</param>
 internal readonly record struct SnapshotRead(MemberId To, LogPosition Position, long Offset, int MaxBytes);
 

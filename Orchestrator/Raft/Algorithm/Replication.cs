@@ -3,7 +3,7 @@ namespace Orchestrator.Raft.Algorithm;
 /// <summary>Replicates the leader's log to its peers.</summary>
 internal sealed class Replication(RaftState state, ProgressTable table)
 {
-    public SnapshotSending Snapshots { get; } = new(state, table);
+    public SnapshotSender Snapshots { get; } = new(state, table);
 
     public void Tick(bool heartbeat)
     {
@@ -33,13 +33,13 @@ internal sealed class Replication(RaftState state, ProgressTable table)
         }
         if (!state.Log.Contains(reply.Match) && reply.Match.Index >= state.Log.Base.Index)
             return false;
-        var moved = progress.Acknowledge(reply.Match.Index);
-        var follows = progress.State == ProgressState.Snapshot
+        var hasAdvanced = progress.Acknowledge(reply.Match.Index);
+        var canPipeline = progress.State == ProgressState.Snapshot
             ? progress.Match >= state.Log.Base.Index
             : progress.State == ProgressState.Probing;
-        if (follows)
+        if (canPipeline)
             progress.Replicate();
-        return moved;
+        return hasAdvanced;
     }
 
     private void Send(ReplicationProgress progress, ulong round)

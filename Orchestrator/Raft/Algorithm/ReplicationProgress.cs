@@ -36,7 +36,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     public int Silent { get; set; }
 
     /// <summary>The latest read round that the peer acknowledged.</summary>
-    public ulong AnsweredRound { get; private set; }
+    public ulong AckedRound { get; private set; }
 
     /// <summary>A heartbeat is due.</summary>
     public bool IsDue { get; set; }
@@ -60,7 +60,7 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     public void Heard(ulong round)
     {
         Silent = 0;
-        AnsweredRound = Math.Max(AnsweredRound, round);
+        AckedRound = Math.Max(AckedRound, round);
     }
 
     /// <summary>Records that an append was sent, with or without entries.</summary>

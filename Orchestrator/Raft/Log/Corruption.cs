@@ -16,9 +16,9 @@ internal static class Corruption
         " Nothing was truncated or changed. Acknowledged changes may be affected, so the manager "
         + "does not start. " + WayOut;
 
-    public static LogException At(string path, long offset, string what) =>
-        new(LogFailure.Corrupt, $"the Raft log is corrupt: {path}, offset {offset}: {what}.{Advice}");
+    public static LogException At(string path, long offset, string problem) =>
+        new(LogFailure.Corrupt, $"the Raft log is corrupt: {path}, offset {offset}: {problem}.{Advice}");
 
-    public static LogException In(string directory, string what) =>
-        new(LogFailure.Corrupt, $"the Raft log in {directory} is corrupt: {what}.{Advice}");
+    public static LogException In(string directory, string problem) =>
+        new(LogFailure.Corrupt, $"the Raft log in {directory} is corrupt: {problem}.{Advice}");
 }

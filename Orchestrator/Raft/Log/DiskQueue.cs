@@ -13,7 +13,7 @@ internal sealed class DiskQueue : IAsyncDisposable
 
     private static readonly Lock Pool = new();
 
-    private readonly object _gate = new();
+    private readonly object _lock = new();
     private readonly Queue<Task> _queue = [];
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isRunning;
@@ -26,10 +26,10 @@ internal sealed class DiskQueue : IAsyncDisposable
     {
         // Continuations must not run inline, where they would block the queue.
         var work = new Task(action, CancellationToken.None, TaskCreationOptions.RunContinuationsAsynchronously);
-        lock (_gate)
+        lock (_lock)
         {
             while (_queue.Count == MaxQueued && !_isEnding)
-                Monitor.Wait(_gate);
+                Monitor.Wait(_lock);
             ObjectDisposedException.ThrowIf(_isEnding, this);
             _queue.Enqueue(work);
             if (_isRunning)
@@ -43,10 +43,10 @@ internal sealed class DiskQueue : IAsyncDisposable
     /// <summary>Stops accepting work, and completes when the queued work has run.</summary>
     public ValueTask DisposeAsync()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isEnding = true;
-            Monitor.PulseAll(_gate);
+            Monitor.PulseAll(_lock);
             if (!_isRunning)
                 End();
         }
@@ -62,9 +62,9 @@ internal sealed class DiskQueue : IAsyncDisposable
     /// <summary>Null when the queue is empty.</summary>
     private Task? Next()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            Monitor.PulseAll(_gate);
+            Monitor.PulseAll(_lock);
             if (_queue.TryDequeue(out var work))
                 return work;
             _isRunning = false;

@@ -14,15 +14,15 @@ internal sealed class DurableLog : IDisposable
     /// <summary>A buffer that has grown beyond this size is released after use.</summary>
     private const int KeptBuffer = 4 * 1024 * 1024;
 
-    private readonly LogHome _home;
+    private readonly LogEnv _env;
     private readonly List<Segment> _segments;
     private byte[] _buffer = [];
     private SegmentWriter? _active;
     private bool _failed;
 
-    private DurableLog(LogHome home, LogRecovery recovered)
+    private DurableLog(LogEnv home, LogRecovery recovered)
     {
-        _home = home;
+        _env = home;
         _segments = [.. recovered.Segments];
         _active = recovered.Active;
         LastIndex = recovered.LastIndex;
@@ -44,7 +44,7 @@ internal sealed class DurableLog : IDisposable
     /// <param name="start">the snapshot that the state starts from</param>
     /// <param name="replay">gets every entry in the files in order, including those that the snapshot covers; only
     /// those from <see cref="FirstIndex"/> to <see cref="LastIndex"/> remain valid afterwards</param>
-    public static DurableLog Open(LogHome home, LogStart start, Action<LogEntry> replay) =>
+    public static DurableLog Open(LogEnv home, LogStart start, Action<LogEntry> replay) =>
         new(home, LogRecovery.Run(home, start, replay));
 
     /// <summary>Returns when all entries are durable. Existing entries from the first index on are replaced.</summary>
@@ -55,7 +55,7 @@ internal sealed class DurableLog : IDisposable
     {
         if (entries[0].Index <= LastIndex)
             TruncateFrom(entries[0].Index);
-        if (_active is null || _active.End >= _home.SegmentBytes || _active.Segment.KeyId != _home.Keys.Active.Id)
+        if (_active is null || _active.End >= _env.SegmentBytes || _active.Segment.KeyId != _env.Keys.Active.Id)
             BeginSegment();
         _active!.Append(Encode(entries));
         if (_buffer.Length > KeptBuffer)
@@ -96,11 +96,11 @@ internal sealed class DurableLog : IDisposable
 
     private void Reopen(ulong first)
     {
-        using var file = SegmentFile.Open(_home, first);
+        using var file = SegmentFile.Open(_env, first);
         var scan = new SegmentScan(file, lastTerm: 0);
         scan.ReadThrough(LastIndex);
         LastTerm = scan.LastTerm;
-        _active = SegmentWriter.Reopen(_home, file, scan.End);
+        _active = SegmentWriter.Reopen(_env, file, scan.End);
         _active.Flush();
     }
 
@@ -136,15 +136,15 @@ internal sealed class DurableLog : IDisposable
         CloseActive();
         if (_segments is [.., var newest] && newest.First == first)
             Delete(_segments.Count - 1); // it is empty and cannot be appended to
-        _active = SegmentWriter.Create(_home, first);
+        _active = SegmentWriter.Create(_env, first);
         _segments.Add(_active.Segment);
     }
 
     /// <summary>Flushed one by one: after a power cut no segment may be missing between two others.</summary>
     private void Delete(int position)
     {
-        _home.Disk.Delete(DataFiles.Segment(_home.Directory, _segments[position].First));
-        _home.Disk.FlushDirectory(_home.Directory);
+        _env.Disk.Delete(DataFiles.Segment(_env.Directory, _segments[position].First));
+        _env.Disk.FlushDirectory(_env.Directory);
         _segments.RemoveAt(position);
     }
 

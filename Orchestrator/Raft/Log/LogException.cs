@@ -22,7 +22,7 @@ public enum LogFailure
     /// <summary>The directory belongs to another member.</summary>
     WrongMember,
 
-    /// <summary>Files are encrypted with a key that is not there.</summary>
+    /// <summary>Files are encrypted with a key that is missing.</summary>
     KeyMissing,
 
     /// <summary>The state machine cannot read a durable entry or snapshot.</summary>

@@ -6,8 +6,8 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>The keys of one directory: the file <c>keys</c>, replaced as a whole.</summary>
 /// <remarks>
-/// File header, number of keys u32, the keys of 32 bytes each, the active one last, CRC-32C of all before. A key's id
-/// is computed from it, so a file of other keys is noticed. Readable from any thread; changed by one.
+/// File header, number of keys u32, the keys of 32 bytes each (the active one last), CRC-32C of the preceding bytes. A
+/// key's id is derived from the key, so a wrong key file is detected. Any thread may read; only one may write.
 /// </remarks>
 internal sealed class LogKeys
 {
@@ -58,7 +58,7 @@ internal sealed class LogKeys
         return keys;
     }
 
-    /// <exception cref="LogException">the key is not there</exception>
+    /// <exception cref="LogException">the key is missing</exception>
     public LogKey Find(ulong id, string path) => Array.Find(_keys, key => key.Id == id)
         ?? throw new LogException(LogFailure.KeyMissing, $"{path} is encrypted with key {id:x}, which is not in "
             + $"{_path}. Nothing was changed. Files from different directories or different points in time were mixed. "

@@ -6,17 +6,17 @@ namespace Orchestrator.Raft.Log;
 /// <summary>Reads the segments at startup and prepares the last one for appending.</summary>
 internal sealed partial class LogRecovery
 {
-    private readonly LogHome _home;
+    private readonly LogEnv _env;
     private readonly ILogger _logger;
     private readonly List<ulong> _found;
     private readonly List<Segment> _segments = [];
     private ulong? _termAtSnapshot;
 
-    private LogRecovery(LogHome home)
+    private LogRecovery(LogEnv env)
     {
-        _home = home;
-        _logger = home.Logger;
-        _found = [.. DataFiles.Indexes(home.Directory, DataFiles.SegmentSuffix)];
+        _env = env;
+        _logger = env.Logger;
+        _found = [.. DataFiles.Indexes(env.Directory, DataFiles.SegmentSuffix)];
     }
 
     /// <summary>The segments kept, oldest first.</summary>
@@ -29,16 +29,16 @@ internal sealed partial class LogRecovery
 
     public ulong LastTerm { get; private set; }
 
-    public static LogRecovery Run(LogHome home, LogStart start, Action<LogEntry> replay)
+    public static LogRecovery Run(LogEnv env, LogStart start, Action<LogEntry> replay)
     {
-        var recovery = new LogRecovery(home);
+        var recovery = new LogRecovery(env);
         recovery.DropUnbornSegment();
         recovery.RequireStart(start.Snapshot);
         foreach (var first in recovery._found)
             recovery.ReadSegment(first, start.Snapshot, replay);
         recovery.RequireEnd(start);
         recovery.MoveBehind(start.Snapshot);
-        home.Disk.FlushDirectory(home.Directory);
+        env.Disk.FlushDirectory(env.Directory);
         return recovery;
     }
 
@@ -47,7 +47,7 @@ internal sealed partial class LogRecovery
     {
         if (_found.Count == 0)
             return;
-        var path = DataFiles.Segment(_home.Directory, _found[^1]);
+        var path = DataFiles.Segment(_env.Directory, _found[^1]);
         using (var window = new FileWindow(path))
         {
             if (!SegmentHeader.IsTorn(window))
@@ -61,7 +61,7 @@ internal sealed partial class LogRecovery
     private void RequireStart(LogPosition snapshot)
     {
         if (_found is [var first, ..] && first > snapshot.Index + 1)
-            throw Corruption.In(_home.Directory, snapshot.Index == 0
+            throw Corruption.In(_env.Directory, snapshot.Index == 0
                 ? $"the oldest entry has index {first}, and no snapshot covers the earlier entries"
                 : $"the oldest entry has index {first}, and the snapshot ends at {snapshot.Index}");
     }
@@ -69,13 +69,13 @@ internal sealed partial class LogRecovery
     private void RequireEnd(LogStart start)
     {
         if (Math.Max(LastIndex, start.Snapshot.Index) < start.MustReach)
-            throw Corruption.In(_home.Directory,
+            throw Corruption.In(_env.Directory,
                 $"the snapshot at index {start.MustReach} is damaged, and the log ends at index {LastIndex}");
     }
 
     private void ReadSegment(ulong first, LogPosition snapshot, Action<LogEntry> replay)
     {
-        using var file = SegmentFile.Open(_home, first);
+        using var file = SegmentFile.Open(_env, first);
         if (_segments.Count > 0 && first != LastIndex + 1)
             throw Corruption.At(file.Window.Path, 0,
                 $"the segment begins with index {first}, expected {LastIndex + 1}");
@@ -103,7 +103,7 @@ internal sealed partial class LogRecovery
     {
         if (!isWhole)
             LogTorn(file.Window.Path, scan.End, file.Window.Length - scan.End, LastIndex);
-        Active = SegmentWriter.Reopen(_home, file, scan.End);
+        Active = SegmentWriter.Reopen(_env, file, scan.End);
         var from = scan.LastBatch == file.RecordsOffset ? 0 : scan.LastBatch;
         Active.Rewrite(from, file.Window.Peek(from, scan.End - from));
         Active.Flush();
@@ -123,7 +123,7 @@ internal sealed partial class LogRecovery
     private void DropSegments(LogPosition snapshot)
     {
         if (_segments.Count > 0)
-            LogSuperseded(_home.Directory, snapshot.Index, snapshot.Term);
+            LogSuperseded(_env.Directory, snapshot.Index, snapshot.Term);
         Active?.Dispose();
         Active = null;
         for (; _segments.Count > 0; _segments.RemoveAt(_segments.Count - 1))
@@ -132,8 +132,8 @@ internal sealed partial class LogRecovery
 
     private void Delete(ulong first)
     {
-        _home.Disk.Delete(DataFiles.Segment(_home.Directory, first));
-        _home.Disk.FlushDirectory(_home.Directory);
+        _env.Disk.Delete(DataFiles.Segment(_env.Directory, first));
+        _env.Disk.FlushDirectory(_env.Directory);
     }
 
     [LoggerMessage(LogLevel.Warning, "Deleted {Path}, which was left by a crash and contains no entries")]

@@ -21,8 +21,8 @@ internal sealed record StoredMember
 
 /// <summary>The file <c>hardstate</c>, replaced as a whole.</summary>
 /// <remarks>
-/// File header, term u64, vote u64, member id u64, lengths of node id and membership (u32 each), both of them, CRC-32C
-/// of all before. Format 1: file header, term u64, lengths of two texts (u16 each), node id and vote, CRC-32C.
+/// File header, term u64, vote u64, member id u64, lengths of node id and membership (u32 each), node id, membership,
+/// CRC-32C. Format 1: file header, term u64, lengths of node id and vote (u16 each), node id, vote, CRC-32C.
 /// </remarks>
 internal sealed class MemberFile(string directory, ILogDisk disk)
 {
@@ -114,5 +114,5 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
     }
 }
 
-/// <param name="IsFirstFormat">a single manager of format 1 wrote it: ids and members are the assumed ones</param>
+/// <param name="IsFirstFormat">the file has format 1, so the member ID and membership are the assumed ones</param>
 internal sealed record LoadedMember(bool IsFirstFormat, StoredMember Member);

@@ -7,9 +7,9 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>One member's persistent storage: hard state, log, snapshots and keys. The calls block.</summary>
 /// <remarks>
-/// For one thread, except that a second one may call <see cref="WriteSnapshot"/> and a third one
-/// <see cref="ReadChunk"/> meanwhile. After an exception of any call but <see cref="ReadChunk"/>, nothing may be
-/// acknowledged any more: end the process.
+/// Single-threaded, except that a second thread may call <see cref="WriteSnapshot"/> and a third
+/// <see cref="ReadChunk"/> concurrently. After an exception from any call except <see cref="ReadChunk"/>, nothing may
+/// be acknowledged any more, and the process must exit.
 /// </remarks>
 internal sealed class RaftStorage : IDisposable
 {
@@ -58,7 +58,7 @@ internal sealed class RaftStorage : IDisposable
     /// <exception cref="LogException">the directory cannot be used; no significant data was changed</exception>
     public static OpenedStorage Open(
         RaftStorageOptions options, ILogDisk disk, Action<Span<byte>> random, ILogger logger) =>
-        new StorageOpening(options, disk, random).Run(logger);
+        new StorageOpener(options, disk, random).Run(logger);
 
     /// <summary>Creates a directory whose log starts after the snapshot, for a restore or a new group.</summary>
     /// <param name="options">the directory must be missing or empty; <see cref="RaftStorageOptions.IfNew"/> gives the
@@ -66,11 +66,11 @@ internal sealed class RaftStorage : IDisposable
     /// <exception cref="LogException">the disk fails, or the directory is not empty</exception>
     public static void Create(
         RaftStorageOptions options, StoredSnapshot snapshot, ILogDisk disk, Action<Span<byte>> random) =>
-        new StorageOpening(options, disk, random).Create(snapshot);
+        new StorageOpener(options, disk, random).Create(snapshot);
 
-    /// <summary>Returns when all of it is durable.</summary>
+    /// <summary>Returns when the whole flush is durable.</summary>
     /// <returns>the installed snapshot, if any, from which the state machine must be restored</returns>
-    /// <exception cref="LogException">nothing of it may be acknowledged, now or later</exception>
+    /// <exception cref="LogException">no part of the flush may be acknowledged, now or later</exception>
     public StoredSnapshot? Save(Flush flush)
     {
         Begin();
@@ -93,7 +93,7 @@ internal sealed class RaftStorage : IDisposable
     }
 
     /// <summary>Reads a snapshot chunk to send to a peer; null if the snapshot no longer exists.</summary>
-    /// <param name="max">bytes at most; fewer at the end</param>
+    /// <param name="max">the maximum chunk size in bytes</param>
     /// <exception cref="LogException">the snapshot is unreadable; the storage remains usable</exception>
     public SnapshotPiece? ReadChunk(LogPosition position, long offset, int max) =>
         _reads.Read(position, offset, max);
@@ -128,7 +128,7 @@ internal sealed class RaftStorage : IDisposable
     /// </remarks>
     /// <param name="member">its membership has a new incarnation, which distinguishes the two groups' files</param>
     /// <param name="state">with every entry of the log applied, and one more</param>
-    public void Reform(NewMember member, Action<IBufferWriter<byte>> state)
+    public void ForceNewGroup(NewMember member, Action<IBufferWriter<byte>> state)
     {
         Begin(); // never reset: the open files belong to the old group
         Invariant.Require(member.First.Incarnation != Member.First.Incarnation, "another group");

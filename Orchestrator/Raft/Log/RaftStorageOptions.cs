@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 
 namespace Orchestrator.Raft.Log;
 
-/// <summary>Where a member keeps its part of the group's log.</summary>
+/// <summary>The location and settings of a member's Raft storage.</summary>
 internal sealed record RaftStorageOptions
 {
     /// <summary>Dedicated to the log; created if missing.</summary>

@@ -4,7 +4,7 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>A snapshot chunk in the receive file: a 36-byte header followed by the encrypted bytes.</summary>
 /// <remarks>
-/// Little-endian: term u64 · bytes of the whole i64 · offset i64 · stored length u32 · CRC-32C of what is stored ·
+/// Little-endian: term u64 · snapshot size i64 · offset i64 · stored length u32 · CRC-32C of the stored bytes ·
 /// CRC-32C of the 32 bytes before. The first 24 bytes are the encryption's associated data.
 /// </remarks>
 /// <param name="Term">the term of the snapshot's position</param>
@@ -14,7 +14,7 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
 {
     public const int HeaderSize = 36;
 
-    private const int BoundSize = 24;
+    private const int AssociatedSize = 24;
     private const int CheckedSize = 32;
 
     public static int Size(int length) => HeaderSize + RecordCipher.Overhead + length;
@@ -26,8 +26,8 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
         BinaryPrimitives.WriteUInt64LittleEndian(target, Term);
         BinaryPrimitives.WriteInt64LittleEndian(target[8..], Total);
         BinaryPrimitives.WriteInt64LittleEndian(target[16..], Offset);
-        cipher.Seal(bytes, stored, target[..BoundSize]);
-        BinaryPrimitives.WriteInt32LittleEndian(target[BoundSize..], stored.Length);
+        cipher.Seal(bytes, stored, target[..AssociatedSize]);
+        BinaryPrimitives.WriteInt32LittleEndian(target[AssociatedSize..], stored.Length);
         BinaryPrimitives.WriteUInt32LittleEndian(target[28..], Crc32C.Of(stored));
         BinaryPrimitives.WriteUInt32LittleEndian(target[CheckedSize..], Crc32C.Of(target[..CheckedSize]));
     }
@@ -41,11 +41,11 @@ internal readonly record struct ReceivedChunk(ulong Term, long Total, long Offse
         if (header.Length < HeaderSize
             || BinaryPrimitives.ReadUInt32LittleEndian(header[CheckedSize..]) != Crc32C.Of(header[..CheckedSize]))
             return false;
-        var length = BinaryPrimitives.ReadInt32LittleEndian(header[BoundSize..]);
+        var length = BinaryPrimitives.ReadInt32LittleEndian(header[AssociatedSize..]);
         if (length < 0 || length > window.Length - at - HeaderSize)
             return false;
         var record = window.Peek(at, HeaderSize + length);
-        if (cipher.Open(record[HeaderSize..], record[..BoundSize]) is not { } bytes)
+        if (cipher.Open(record[HeaderSize..], record[..AssociatedSize]) is not { } bytes)
             return false;
         piece = new ReceivedBytes(new ReceivedChunk(
             BinaryPrimitives.ReadUInt64LittleEndian(record),

@@ -10,18 +10,18 @@ namespace Orchestrator.Raft.Log;
 /// </remarks>
 internal sealed class ReceivedSnapshot : IDisposable
 {
-    private readonly LogHome _home;
+    private readonly LogEnv _env;
     private readonly string _path;
     private readonly DiskFile _file;
     private readonly RecordCipher _cipher;
     private long _end;
 
-    private ReceivedSnapshot(LogHome home, DiskFile file, SealedHeader header)
+    private ReceivedSnapshot(LogEnv env, DiskFile file, SealedHeader header)
     {
-        _home = home;
+        _env = env;
         _path = file.Path;
         _file = file;
-        _cipher = RecordCipher.ForWriting(header.Cipher(home.Keys, file.Path), home.Keys.Random);
+        _cipher = RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
         _end = SealedHeader.Size;
         KeyId = header.KeyId;
     }
@@ -37,30 +37,30 @@ internal sealed class ReceivedSnapshot : IDisposable
     public ulong KeyId { get; }
 
     /// <summary>Starts a new file, replacing any for the same index.</summary>
-    public static ReceivedSnapshot Begin(LogHome home, Message.SnapshotChunk chunk)
+    public static ReceivedSnapshot Begin(LogEnv env, Message.SnapshotChunk chunk)
     {
-        var path = DataFiles.Receive(home.Directory, chunk.Position.Index);
-        home.Disk.Delete(path);
-        var header = SealedHeader.Make(FileHeader.Received, chunk.Position.Index, home.Keys);
-        var received = new ReceivedSnapshot(home, home.Disk.Create(path), header)
+        var path = DataFiles.Receive(env.Directory, chunk.Position.Index);
+        env.Disk.Delete(path);
+        var header = SealedHeader.Make(FileHeader.Received, chunk.Position.Index, env.Keys);
+        var received = new ReceivedSnapshot(env, env.Disk.Create(path), header)
         {
             Position = chunk.Position, Total = chunk.Total,
         };
-        home.Disk.Write(received._file, 0, header.Bytes.Span);
-        home.Disk.FlushDirectory(home.Directory);
+        env.Disk.Write(received._file, 0, header.Bytes.Span);
+        env.Disk.FlushDirectory(env.Directory);
         return received;
     }
 
     /// <summary>Reopens a partial snapshot from before a restart, and deletes obsolete ones.</summary>
     /// <param name="newest">the index of the latest installed snapshot</param>
-    public static ReceivedSnapshot? Recover(LogHome home, ulong newest)
+    public static ReceivedSnapshot? Recover(LogEnv env, ulong newest)
     {
         ReceivedSnapshot? found = null;
-        foreach (var index in DataFiles.Indexes(home.Directory, DataFiles.ReceiveSuffix).Reverse())
+        foreach (var index in DataFiles.Indexes(env.Directory, DataFiles.ReceiveSuffix).Reverse())
         {
-            found ??= index > newest ? Reopen(home, index) : null;
+            found ??= index > newest ? Reopen(env, index) : null;
             if (found?.Position.Index != index)
-                home.Disk.Delete(DataFiles.Receive(home.Directory, index));
+                env.Disk.Delete(DataFiles.Receive(env.Directory, index));
         }
         return found;
     }
@@ -72,14 +72,14 @@ internal sealed class ReceivedSnapshot : IDisposable
         Invariant.Require(chunk.Offset == Length, "pieces of a snapshot come in order");
         var record = new byte[ReceivedChunk.Size(chunk.Bytes.Length)];
         new ReceivedChunk(Position.Term, Total, Length).Write(record, chunk.Bytes.Span, _cipher);
-        _home.Disk.Write(_file, _end, record);
-        _home.Disk.Flush(_file);
+        _env.Disk.Write(_file, _end, record);
+        _env.Disk.Flush(_file);
         _end += record.Length;
         Length += chunk.Bytes.Length;
     }
 
     /// <summary>The whole snapshot, checked.</summary>
-    /// <exception cref="LogException">it is not intact; what was received is deleted</exception>
+    /// <exception cref="LogException">the snapshot is corrupt; the received file is deleted</exception>
     public StoredSnapshot Complete()
     {
         if (Length == Total && Total <= Array.MaxLength && SnapshotContent.Parse(Read(), _path) is { } snapshot
@@ -94,7 +94,7 @@ internal sealed class ReceivedSnapshot : IDisposable
     public void Delete()
     {
         Dispose();
-        _home.Disk.Delete(_path);
+        _env.Disk.Delete(_path);
     }
 
     public void Dispose()
@@ -103,13 +103,13 @@ internal sealed class ReceivedSnapshot : IDisposable
         _file.Dispose();
     }
 
-    private static ReceivedSnapshot? Reopen(LogHome home, ulong index)
+    private static ReceivedSnapshot? Reopen(LogEnv env, ulong index)
     {
-        using var window = new FileWindow(DataFiles.Receive(home.Directory, index));
+        using var window = new FileWindow(DataFiles.Receive(env.Directory, index));
         var header = SealedHeader.Read(window.Peek(0, SealedHeader.Size), FileHeader.Received, window.Path);
-        if (header?.Number != index || home.Keys.Lacks(header.KeyId))
+        if (header?.Number != index || env.Keys.Lacks(header.KeyId))
             return null;
-        using var cipher = new RecordCipher(header.Cipher(home.Keys, window.Path));
+        using var cipher = new RecordCipher(header.Cipher(env.Keys, window.Path));
         var (at, length) = ((long)SealedHeader.Size, 0L);
         if (!ReceivedChunk.TryRead(window, ref at, cipher, out var piece))
             return null;
@@ -121,7 +121,7 @@ internal sealed class ReceivedSnapshot : IDisposable
         }
         while (ReceivedChunk.TryRead(window, ref at, cipher, out piece)
             && piece.Chunk == first with { Offset = length });
-        var found = new ReceivedSnapshot(home, home.Disk.Open(window.Path), header)
+        var found = new ReceivedSnapshot(env, env.Disk.Open(window.Path), header)
         {
             Position = new LogPosition(index, first.Term), Total = first.Total,
         };
@@ -143,8 +143,8 @@ internal sealed class ReceivedSnapshot : IDisposable
 
     private void CutTo(long end, long length)
     {
-        _home.Disk.SetLength(_file, end);
-        _home.Disk.Flush(_file); // truncated data must not reappear under the next chunk after a crash
+        _env.Disk.SetLength(_file, end);
+        _env.Disk.Flush(_file); // truncated data must not reappear under the next chunk after a crash
         _end = end;
         Length = length;
     }

@@ -26,7 +26,7 @@ internal sealed class RecordCipher(AtRestCipher? cipher) : IDisposable
         return result;
     }
 
-    /// <param name="target">as long as the plain bytes and <see cref="Overhead"/></param>
+    /// <param name="target">the plaintext's length plus <see cref="Overhead"/></param>
     public void Seal(ReadOnlySpan<byte> plain, Span<byte> target, ReadOnlySpan<byte> associated)
     {
         Invariant.Require(cipher is not null && _left > 0, "nonces are never used twice");

@@ -19,7 +19,7 @@ internal static class RecordFormat
     public const byte EndMark = 0x7B;
 
     private const int CheckedSize = 36;
-    private const int BoundSize = 17;
+    private const int AssociatedSize = 17;
 
     /// <summary>Bytes that the entry takes in a segment.</summary>
     public static int Size(in LogEntry entry) => Overhead + RecordCipher.Overhead + entry.Payload.Length;
@@ -29,9 +29,9 @@ internal static class RecordFormat
     public static void Write(Span<byte> target, in LogEntry entry, long batchOffset, RecordCipher cipher)
     {
         var stored = target[HeaderSize..^1];
-        Span<byte> bound = stackalloc byte[BoundSize];
-        Bind(bound, entry.Kind, entry.Term, entry.Index);
-        cipher.Seal(entry.Payload.Span, stored, bound);
+        Span<byte> associated = stackalloc byte[AssociatedSize];
+        WriteAssociatedData(associated, entry.Kind, entry.Term, entry.Index);
+        cipher.Seal(entry.Payload.Span, stored, associated);
         target[..HeaderSize].Clear();
         target[0] = Mark;
         target[1] = (byte)entry.Kind;
@@ -72,16 +72,16 @@ internal static class RecordFormat
     /// <param name="record">an intact record</param>
     public static byte[]? Payload(ReadOnlySpan<byte> record, in RecordHeader header, RecordCipher cipher)
     {
-        Span<byte> bound = stackalloc byte[BoundSize];
-        Bind(bound, header.Kind, header.Term, header.Index);
-        return cipher.Open(record[HeaderSize..^1], bound);
+        Span<byte> associated = stackalloc byte[AssociatedSize];
+        WriteAssociatedData(associated, header.Kind, header.Term, header.Index);
+        return cipher.Open(record[HeaderSize..^1], associated);
     }
 
-    private static void Bind(Span<byte> bound, EntryKind kind, ulong term, ulong index)
+    private static void WriteAssociatedData(Span<byte> associated, EntryKind kind, ulong term, ulong index)
     {
-        bound[0] = (byte)kind;
-        BinaryPrimitives.WriteUInt64LittleEndian(bound[1..], term);
-        BinaryPrimitives.WriteUInt64LittleEndian(bound[9..], index);
+        associated[0] = (byte)kind;
+        BinaryPrimitives.WriteUInt64LittleEndian(associated[1..], term);
+        BinaryPrimitives.WriteUInt64LittleEndian(associated[9..], index);
     }
 }
 

@@ -47,7 +47,7 @@ internal sealed record SealedHeader(ulong Number, ulong KeyId, ReadOnlyMemory<by
             source[..Size].ToArray());
     }
 
-    /// <exception cref="LogException">the key is not there</exception>
+    /// <exception cref="LogException">the key is missing</exception>
     public AtRestCipher Cipher(LogKeys keys, string path) => new(
         keys.Find(KeyId, path).Bytes,
         Bytes.Span.Slice(SaltOffset, AtRestCipher.SaltSize),

@@ -21,7 +21,7 @@ internal sealed class SealedReader : IDisposable
     public long Length { get; }
 
     /// <summary>Null if the header is damaged or the length is wrong. The reader owns the window.</summary>
-    /// <exception cref="LogException">the key is not there</exception>
+    /// <exception cref="LogException">the key is missing</exception>
     public static SealedReader? Open(FileWindow window, ReadOnlySpan<byte> kind, LogKeys keys)
     {
         var header = SealedHeader.Read(window.Peek(0, SealedHeader.Size), kind, window.Path);
@@ -31,7 +31,7 @@ internal sealed class SealedReader : IDisposable
     }
 
     /// <summary>False if a frame fails authentication.</summary>
-    /// <param name="target">all of it lies within <see cref="Length"/></param>
+    /// <param name="target">the range must lie within <see cref="Length"/></param>
     public bool TryRead(long offset, Span<byte> target)
     {
         while (!target.IsEmpty)

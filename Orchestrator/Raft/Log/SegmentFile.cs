@@ -1,6 +1,6 @@
 namespace Orchestrator.Raft.Log;
 
-/// <summary>A segment opened for reading, with the cipher that its header leads to.</summary>
+/// <summary>A segment opened for reading, with the cipher for its key.</summary>
 internal sealed class SegmentFile : IDisposable
 {
     private SegmentFile(FileWindow window, SealedHeader header, RecordCipher cipher)
@@ -18,19 +18,19 @@ internal sealed class SegmentFile : IDisposable
 
     public Segment Segment => new(Header.Number, Header.KeyId);
 
-    /// <summary>Where the first record is.</summary>
+    /// <summary>The offset of the first record.</summary>
     public int RecordsOffset => Header.Bytes.Length;
 
-    /// <exception cref="LogException">its header is damaged, or its key is not there</exception>
-    public static SegmentFile Open(LogHome home, ulong firstIndex)
+    /// <exception cref="LogException">the header is damaged, or the key is missing</exception>
+    public static SegmentFile Open(LogEnv env, ulong firstIndex)
     {
-        var window = new FileWindow(DataFiles.Segment(home.Directory, firstIndex));
+        var window = new FileWindow(DataFiles.Segment(env.Directory, firstIndex));
         try
         {
             var header = SegmentHeader.Read(window, firstIndex)
                 ?? throw Corruption.At(window.Path, 0, "the segment header is damaged");
             window.IgnoreZeros(header.Bytes.Length); // preallocated space; no record ends with a zero
-            var cipher = header.KeyId == 0 ? null : header.Cipher(home.Keys, window.Path);
+            var cipher = header.KeyId == 0 ? null : header.Cipher(env.Keys, window.Path);
             return new SegmentFile(window, header, new RecordCipher(cipher));
         }
         catch

@@ -14,7 +14,7 @@ internal static class SegmentHeader
     private const int CheckedSize = 24;
     private const uint EndMark = 0x7B7B7B7B;
 
-    /// <summary>Null when it is damaged or not of this segment. Key id 0 stands for format 1.</summary>
+    /// <summary>Null if the header is damaged or belongs to another segment. Key id 0 means format 1.</summary>
     public static SealedHeader? Read(FileWindow window, ulong firstIndex)
     {
         var bytes = window.Peek(0, SealedHeader.Size);

@@ -76,5 +76,5 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
             throw Corrupt(End, $"the record has an unknown kind {(byte)header.Kind}");
     }
 
-    private LogException Corrupt(long offset, string what) => Corruption.At(_window.Path, offset, what);
+    private LogException Corrupt(long offset, string problem) => Corruption.At(_window.Path, offset, problem);
 }

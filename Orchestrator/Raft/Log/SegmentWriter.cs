@@ -11,36 +11,36 @@ internal sealed class SegmentWriter : IDisposable
     private readonly long _reserve;
     private long _length;
 
-    private SegmentWriter(LogHome home, DiskFile file, RecordCipher cipher)
+    private SegmentWriter(LogEnv env, DiskFile file, RecordCipher cipher)
     {
-        _disk = home.Disk;
-        _reserve = home.ReserveBytes;
+        _disk = env.Disk;
+        _reserve = env.ReserveBytes;
         _file = file;
         _cipher = cipher;
     }
 
     public required Segment Segment { get; init; }
 
-    /// <summary>Where the next record goes; all before is durable.</summary>
+    /// <summary>The offset of the next record; all earlier bytes are durable.</summary>
     public long End { get; private set; }
 
     /// <summary>Returns when the segment and its header are durable.</summary>
-    public static SegmentWriter Create(LogHome home, ulong first)
+    public static SegmentWriter Create(LogEnv env, ulong first)
     {
-        var path = DataFiles.Segment(home.Directory, first);
-        var header = SealedHeader.Make(FileHeader.Segment, first, home.Keys);
-        var writer = Make(home, home.Disk.Create(path), header);
-        home.Disk.Write(writer._file, 0, header.Bytes.Span);
-        home.Disk.Flush(writer._file);
-        home.Disk.FlushDirectory(home.Directory);
+        var path = DataFiles.Segment(env.Directory, first);
+        var header = SealedHeader.Make(FileHeader.Segment, first, env.Keys);
+        var writer = Make(env, env.Disk.Create(path), header);
+        env.Disk.Write(writer._file, 0, header.Bytes.Span);
+        env.Disk.Flush(writer._file);
+        env.Disk.FlushDirectory(env.Directory);
         writer.End = header.Bytes.Length;
         return writer;
     }
 
     /// <param name="end">the end of the last record to keep; the file is truncated there</param>
-    public static SegmentWriter Reopen(LogHome home, SegmentFile file, long end)
+    public static SegmentWriter Reopen(LogEnv env, SegmentFile file, long end)
     {
-        var writer = Make(home, home.Disk.Open(file.Window.Path), file.Header);
+        var writer = Make(env, env.Disk.Open(file.Window.Path), file.Header);
         writer.End = end;
         writer.Trim();
         return writer;
@@ -72,12 +72,12 @@ internal sealed class SegmentWriter : IDisposable
         _file.Dispose();
     }
 
-    private static SegmentWriter Make(LogHome home, DiskFile file, SealedHeader header)
+    private static SegmentWriter Make(LogEnv env, DiskFile file, SealedHeader header)
     {
         var cipher = header.KeyId == 0
             ? new RecordCipher(null)
-            : RecordCipher.ForWriting(header.Cipher(home.Keys, file.Path), home.Keys.Random);
-        return new SegmentWriter(home, file, cipher) { Segment = new Segment(header.Number, header.KeyId) };
+            : RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
+        return new SegmentWriter(env, file, cipher) { Segment = new Segment(header.Number, header.KeyId) };
     }
 
     private void SetLength(long length)

@@ -7,10 +7,10 @@ namespace Orchestrator.Raft.Log;
 
 /// <summary>A snapshot as it is sent between members: a 64-byte header, the membership and the state.</summary>
 /// <remarks>
-/// File header, index u64, term u64, length of the state u64, length of the members u32, CRC-32C of the members, of the
-/// state, 8 zero bytes, CRC-32C of the 60 bytes before. On the disk it lies in a <see cref="SealedFile"/>. Format 1:
-/// the file itself, with a header of 48 bytes, without members: file header, index, term, length of the state, CRC-32C
-/// of the state, of the header.
+/// File header, index u64, term u64, state length u64, membership length u32, CRC-32C of the membership, CRC-32C of the
+/// state, 8 zero bytes, CRC-32C of the preceding 60 bytes. On disk it is stored in a <see cref="SealedFile"/>. Format 1
+/// is unencrypted and has no membership. Its 48-byte header: file header, index, term, state length, CRC-32C of the
+/// state, CRC-32C of the header.
 /// </remarks>
 internal static class SnapshotContent
 {
@@ -63,7 +63,7 @@ internal static class SnapshotContent
         return new StoredSnapshot(ReadPosition(bytes), MembershipCodec.Decode(members), state);
     }
 
-    /// <summary>The members of a snapshot that is not read whole; null when they are damaged.</summary>
+    /// <summary>Reads only the snapshot's membership; null if it is damaged.</summary>
     public static Membership? ReadMembership(SealedReader reader)
     {
         var header = new byte[HeaderSize];

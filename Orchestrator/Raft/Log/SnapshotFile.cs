@@ -5,32 +5,32 @@ namespace Orchestrator.Raft.Log;
 /// <summary>One snapshot file: a sealed <see cref="SnapshotContent"/>, named by its index.</summary>
 internal static class SnapshotFile
 {
-    /// <summary>Null when the file is damaged or stands for another index.</summary>
+    /// <summary>Null if the file is damaged or has another index.</summary>
     /// <param name="first">the membership to assume for a format 1 snapshot</param>
-    /// <exception cref="LogException">it cannot be read, its key is not there, or a newer program wrote it</exception>
-    public static StoredSnapshot? Load(LogHome home, ulong index, Membership first)
+    /// <exception cref="LogException">the file is unreadable, its key is missing, or its version is newer</exception>
+    public static StoredSnapshot? Load(LogEnv env, ulong index, Membership first)
     {
-        var path = DataFiles.Snapshot(home.Directory, index);
+        var path = DataFiles.Snapshot(env.Directory, index);
         var snapshot = IsFirstFormat(path)
             ? SnapshotContent.ParseFirstFormat(AtomicFile.Read(path), first)
-            : Content(home, path) is { } content ? SnapshotContent.Parse(content, path) : null;
+            : Content(env, path) is { } content ? SnapshotContent.Parse(content, path) : null;
         return snapshot?.Position.Index == index ? snapshot : null;
     }
 
     /// <summary>Returns when it is durable.</summary>
     /// <param name="content">see <see cref="SnapshotContent"/></param>
-    public static void Write(LogHome home, ulong index, StreamedContent content) =>
-        AtomicFile.Write(home.Disk, DataFiles.Snapshot(home.Directory, index),
-            file => SealedFile.Seal(FileHeader.Snapshot, content, home.Keys, file));
+    public static void Write(LogEnv env, ulong index, StreamedContent content) =>
+        AtomicFile.Write(env.Disk, DataFiles.Snapshot(env.Directory, index),
+            file => SealedFile.Seal(FileHeader.Snapshot, content, env.Keys, file));
 
     /// <summary>Opens the snapshot for reading in chunks; null if it is damaged.</summary>
-    public static SealedReader? OpenContent(LogHome home, string path)
+    public static SealedReader? OpenContent(LogEnv env, string path)
     {
         var window = new FileWindow(path);
         SealedReader? reader = null;
         try
         {
-            return reader = SealedReader.Open(window, FileHeader.Snapshot, home.Keys);
+            return reader = SealedReader.Open(window, FileHeader.Snapshot, env.Keys);
         }
         finally
         {
@@ -52,9 +52,9 @@ internal static class SnapshotFile
         return SealedHeader.Read(window.Peek(0, SealedHeader.Size), FileHeader.Snapshot, path)?.KeyId ?? 0;
     }
 
-    private static byte[]? Content(LogHome home, string path)
+    private static byte[]? Content(LogEnv env, string path)
     {
-        using var reader = OpenContent(home, path);
+        using var reader = OpenContent(env, path);
         if (reader is null || reader.Length > Array.MaxLength)
             return null;
         var content = new byte[reader.Length];

@@ -5,13 +5,13 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>The snapshots in the log's directory: the newest two are kept.</summary>
-/// <remarks>For any thread; a call waits while another writes.</remarks>
-internal sealed partial class SnapshotFiles(LogHome home)
+/// <remarks>Thread-safe; a call waits while another writes.</remarks>
+internal sealed partial class SnapshotFiles(LogEnv env)
 {
     private const int Kept = 2;
 
-    private readonly ILogger _logger = home.Logger;
-    private readonly Lock _gate = new();
+    private readonly ILogger _logger = env.Logger;
+    private readonly Lock _lock = new();
     private ulong _newest;
 
     /// <summary>Index of the newest durable snapshot, 0 when there is none.</summary>
@@ -27,12 +27,12 @@ internal sealed partial class SnapshotFiles(LogHome home)
         var damaged = ImmutableArray.CreateBuilder<ulong>();
         foreach (var index in Indexes().Reverse().Where(index => !IsForeign(index, first)))
         {
-            if (SnapshotFile.Load(home, index, first) is { } snapshot)
+            if (SnapshotFile.Load(env, index, first) is { } snapshot)
             {
                 _newest = index;
                 return new LoadedSnapshot(snapshot, damaged.ToImmutable());
             }
-            LogDamaged(DataFiles.Snapshot(home.Directory, index));
+            LogDamaged(DataFiles.Snapshot(env.Directory, index));
             damaged.Add(index);
         }
         return new LoadedSnapshot(null, damaged.ToImmutable());
@@ -41,10 +41,10 @@ internal sealed partial class SnapshotFiles(LogHome home)
     /// <summary>Quarantines damaged snapshots. Call only after the log has been verified to cover them.</summary>
     public void QuarantineDamaged(ImmutableArray<ulong> damaged)
     {
-        foreach (var path in damaged.Select(index => DataFiles.Snapshot(home.Directory, index)))
-            home.Disk.Rename(path, path + DataFiles.DamagedSuffix);
+        foreach (var path in damaged.Select(index => DataFiles.Snapshot(env.Directory, index)))
+            env.Disk.Rename(path, path + DataFiles.DamagedSuffix);
         if (!damaged.IsEmpty)
-            home.Disk.FlushDirectory(home.Directory);
+            env.Disk.FlushDirectory(env.Directory);
     }
 
     /// <summary>
@@ -53,11 +53,11 @@ internal sealed partial class SnapshotFiles(LogHome home)
     /// </summary>
     public void DropKeyless()
     {
-        var older = Indexes().Where(index => index < Newest).Select(index => DataFiles.Snapshot(home.Directory, index));
-        foreach (var path in older.Where(path => home.Keys.Lacks(SnapshotFile.KeyId(path))))
+        var older = Indexes().Where(index => index < Newest).Select(index => DataFiles.Snapshot(env.Directory, index));
+        foreach (var path in older.Where(path => env.Keys.Lacks(SnapshotFile.KeyId(path))))
         {
             LogKeyless(path);
-            home.Disk.Delete(path);
+            env.Disk.Delete(path);
         }
     }
 
@@ -66,40 +66,40 @@ internal sealed partial class SnapshotFiles(LogHome home)
     {
         foreach (var index in Indexes().Where(index => IsForeign(index, first)))
         {
-            LogForeign(DataFiles.Snapshot(home.Directory, index));
-            home.Disk.Delete(DataFiles.Snapshot(home.Directory, index));
-            home.Disk.FlushDirectory(home.Directory);
+            LogForeign(DataFiles.Snapshot(env.Directory, index));
+            env.Disk.Delete(DataFiles.Snapshot(env.Directory, index));
+            env.Disk.FlushDirectory(env.Directory);
         }
     }
 
     /// <summary>Rewrites format 1 snapshots, encrypted and with the membership.</summary>
     public void Upgrade(Membership first)
     {
-        foreach (var index in Indexes().Where(i => SnapshotFile.IsFirstFormat(DataFiles.Snapshot(home.Directory, i))))
-            if (SnapshotFile.Load(home, index, first) is { } snapshot)
-                SnapshotFile.Write(home, index, Content(snapshot));
+        foreach (var index in Indexes().Where(i => SnapshotFile.IsFirstFormat(DataFiles.Snapshot(env.Directory, i))))
+            if (SnapshotFile.Load(env, index, first) is { } snapshot)
+                SnapshotFile.Write(env, index, Content(snapshot));
     }
 
-    /// <summary>Returns when the snapshot is durable and those before the last two are gone.</summary>
-    /// <remarks>One that is older than the newest is of no use, and not written.</remarks>
+    /// <summary>Returns when the snapshot is durable and all but the last two are deleted.</summary>
+    /// <remarks>A snapshot that is older than the newest is not written.</remarks>
     public void Write(LogPosition position, StreamedContent content)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (position.Index < Newest)
                 return;
-            SnapshotFile.Write(home, position.Index, content);
+            SnapshotFile.Write(env, position.Index, content);
             Volatile.Write(ref _newest, position.Index);
             foreach (var old in Indexes().SkipLast(Kept))
-                home.Disk.Delete(DataFiles.Snapshot(home.Directory, old));
+                env.Disk.Delete(DataFiles.Snapshot(env.Directory, old));
         }
     }
 
-    /// <summary>Calls with the ids of the keys of all snapshots, while none is being written.</summary>
+    /// <summary>Runs the action with the key ids of all snapshots, while none is being written.</summary>
     public void WithKeyIds(Action<IEnumerable<ulong>> action)
     {
-        lock (_gate)
-            action(Indexes().Select(index => SnapshotFile.KeyId(DataFiles.Snapshot(home.Directory, index))));
+        lock (_lock)
+            action(Indexes().Select(index => SnapshotFile.KeyId(DataFiles.Snapshot(env.Directory, index))));
     }
 
     public static StreamedContent Content(StoredSnapshot snapshot) =>
@@ -107,15 +107,15 @@ internal sealed partial class SnapshotFiles(LogHome home)
 
     private bool IsForeign(ulong index, Membership first)
     {
-        var path = DataFiles.Snapshot(home.Directory, index);
+        var path = DataFiles.Snapshot(env.Directory, index);
         if (SnapshotFile.IsFirstFormat(path))
             return false;
-        using var reader = SnapshotFile.OpenContent(home, path);
+        using var reader = SnapshotFile.OpenContent(env, path);
         return reader is not null && SnapshotContent.ReadMembership(reader) is { } members
             && members.Incarnation != first.Incarnation;
     }
 
-    private ImmutableArray<ulong> Indexes() => DataFiles.Indexes(home.Directory, DataFiles.SnapshotSuffix);
+    private ImmutableArray<ulong> Indexes() => DataFiles.Indexes(env.Directory, DataFiles.SnapshotSuffix);
 
     [LoggerMessage(LogLevel.Error, "the snapshot {Path} is damaged; using the previous snapshot and the log instead")]
     private partial void LogDamaged(string path);

@@ -6,12 +6,12 @@ namespace Orchestrator.Raft.Log;
 /// Reads snapshot chunks for peers. A file stays open between chunks even if it is deleted, so that transfers which
 /// began at different times can each finish.
 /// </summary>
-internal sealed class SnapshotReads(LogHome home) : IDisposable
+internal sealed class SnapshotReads(LogEnv env) : IDisposable
 {
     /// <summary>Each open file may pin the disk space of a deleted one. The least recently read is closed.</summary>
     private const int MaxOpen = 4;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     /// <summary>Least recently read first.</summary>
     private readonly List<OpenSnapshot> _open = [];
@@ -20,7 +20,7 @@ internal sealed class SnapshotReads(LogHome home) : IDisposable
     /// <exception cref="LogException">it is damaged</exception>
     public SnapshotPiece? Read(LogPosition position, long offset, int max)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if ((Take(position.Index) ?? Open(position.Index)) is not { } snapshot)
                 return null;
@@ -32,7 +32,7 @@ internal sealed class SnapshotReads(LogHome home) : IDisposable
             if (reader.TryRead(offset, bytes))
                 return new SnapshotPiece(bytes, reader.Length, snapshot.Membership);
             Close(snapshot); // a new file may replace it
-            throw Damaged(DataFiles.Snapshot(home.Directory, position.Index));
+            throw Damaged(DataFiles.Snapshot(env.Directory, position.Index));
         }
     }
 
@@ -52,12 +52,12 @@ internal sealed class SnapshotReads(LogHome home) : IDisposable
 
     private OpenSnapshot? Open(ulong index)
     {
-        var path = DataFiles.Snapshot(home.Directory, index);
+        var path = DataFiles.Snapshot(env.Directory, index);
         if (!File.Exists(path))
             return null;
         if (_open.Count == MaxOpen)
             Close(_open[0]);
-        var reader = SnapshotFile.OpenContent(home, path) ?? throw Damaged(path);
+        var reader = SnapshotFile.OpenContent(env, path) ?? throw Damaged(path);
         if (SnapshotContent.ReadMembership(reader) is { } membership)
             return new OpenSnapshot(index, reader, membership);
         reader.Dispose();

@@ -88,7 +88,7 @@ public sealed record PeerEntry
     [Key(2)] public ReadOnlyMemory<byte> Payload { get; init; }
 }
 
-/// <summary>Numbers never change.</summary>
+/// <summary>The numbers are sent to peers and must never change.</summary>
 public enum PeerFrameKind
 {
     Unknown = 0,

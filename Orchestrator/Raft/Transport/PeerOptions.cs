@@ -17,14 +17,14 @@ internal sealed record PeerOptions
     /// <summary>Longest frame that is accepted.</summary>
     public int MaxFrameBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>From the first packet until the peer has accepted the stream.</summary>
+    /// <summary>The timeout from the first packet until the peer has accepted the stream.</summary>
     public TimeSpan OpenTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>The idle time before a keep-alive ping, and the timeout for its response.</summary>
     public TimeSpan Ping { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>How long the connection to a removed member is kept, so that it learns of its removal.</summary>
-    public TimeSpan Farewell { get; init; } = TimeSpan.FromSeconds(10);
+    public TimeSpan RemovalLinger { get; init; } = TimeSpan.FromSeconds(10);
 
     public Backoff Retry { get; init; } = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(3));
 }

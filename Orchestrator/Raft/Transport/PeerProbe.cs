@@ -7,13 +7,13 @@ namespace Orchestrator.Raft.Transport;
 /// <summary>Queries another manager's peer connectivity and clock.</summary>
 internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
     /// <param name="address"><c>ip:port</c></param>
     /// <returns>null on a timeout, an error or an invalid response</returns>
     public async Task<ProbedPeer?> AskAsync(string address, CancellationToken ct)
     {
-        using var limit = new CancellationTokenSource(Limit, time);
+        using var limit = new CancellationTokenSource(ProbeTimeout, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {

@@ -17,10 +17,10 @@ internal sealed class PeerQueue(PeerOptions options)
 
     public int Count => _channel.Reader.Count;
 
-    /// <summary>Messages that were dropped since the beginning.</summary>
+    /// <summary>The total number of dropped messages.</summary>
     public long Dropped => Volatile.Read(ref _dropped);
 
-    /// <summary>From one thread at a time.</summary>
+    /// <summary>Only one thread may call this at a time.</summary>
     public void Add(Message message)
     {
         var size = PeerCodec.SizeOf(message);

@@ -12,7 +12,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
     private readonly PeerContext _context;
     private readonly PeerQueue _queue;
     private readonly Signal _retry;
-    private readonly CancellationTokenSource _life;
+    private readonly CancellationTokenSource _lifetime;
     private readonly Task _loop;
     private volatile string[] _addresses;
     private volatile string _address;
@@ -21,15 +21,15 @@ internal sealed partial class PeerSender : IAsyncDisposable
     private volatile PeerStream? _stream;
     private volatile string _problem = "";
 
-    /// <param name="addresses">tried in turn; at least one</param>
+    /// <param name="addresses">tried round-robin; at least one</param>
     public PeerSender(PeerRoute route, string[] addresses, PeerContext context)
     {
         (_route, _context) = (route, context);
         (_addresses, _address) = (addresses, addresses[0]);
         _queue = new PeerQueue(context.Options);
         _retry = new Signal(context.Time);
-        _life = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Time);
-        _loop = LoopAsync(_life.Token);
+        _lifetime = new CancellationTokenSource(Timeout.InfiniteTimeSpan, context.Time);
+        _loop = LoopAsync(_lifetime.Token);
     }
 
     public PeerLink Link => new(_isUp, _problem);
@@ -65,14 +65,14 @@ internal sealed partial class PeerSender : IAsyncDisposable
     public void EndAfter(TimeSpan time)
     {
         IsLeaving = true;
-        _life.CancelAfter(time);
+        _lifetime.CancelAfter(time);
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _life.CancelAsync();
+        await _lifetime.CancelAsync();
         await _loop;
-        _life.Dispose();
+        _lifetime.Dispose();
     }
 
     private async Task LoopAsync(CancellationToken ct)
@@ -102,7 +102,7 @@ internal sealed partial class PeerSender : IAsyncDisposable
         try
         {
             var end = new CallEnd(_context.Time);
-            await end.AwaitAsync(life => RunAsync(end, () => wasUp = Opened(), life), ct);
+            await end.AwaitAsync(token => RunAsync(end, () => wasUp = Opened(), token), ct);
             LogOnce("the remote manager closed the connection");
         }
         catch (Exception) when (ct.IsCancellationRequested)

@@ -26,18 +26,18 @@ internal sealed class PeerStream : IDisposable
     /// <param name="end">notified when the request body has ended</param>
     /// <param name="opened">called when the peer has accepted the stream</param>
     /// <exception cref="PeerRefusedException">the peer rejected the stream</exception>
-    /// <exception cref="HttpRequestException">no connection, or it broke</exception>
-    /// <exception cref="IOException">it broke</exception>
+    /// <exception cref="HttpRequestException">the connection failed or broke</exception>
+    /// <exception cref="IOException">the connection broke</exception>
     public async Task RunAsync(PeerHello hello, PeerQueue queue, CallEnd end, Action opened, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         using var reading = new CancellationTokenSource();
         var writing = Task.CompletedTask;
         var content = new PushContent((body, unread) => writing = end.AfterAsync(PushContent.EndFirstAsync(
-            ended => WriteAsync(body, hello, queue, ended), reading, unread, life.Token)));
+            ended => WriteAsync(body, hello, queue, ended), reading, unread, lifetime.Token)));
         try
         {
-            using var response = await OpenAsync(content, EndAsync, life.Token);
+            using var response = await OpenAsync(content, EndAsync, lifetime.Token);
             opened();
             await using var reply = await response.Content.ReadAsStreamAsync(reading.Token);
             await reply.ReadAtLeastAsync(new byte[1], 1, throwOnEndOfStream: false, reading.Token);
@@ -54,7 +54,7 @@ internal sealed class PeerStream : IDisposable
 
         async Task EndAsync()
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

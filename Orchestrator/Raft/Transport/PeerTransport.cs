@@ -22,7 +22,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         ImmutableSortedDictionary<MemberId, Connection>.Empty;
 
     private ImmutableSortedDictionary<MemberId, string> _announced = ImmutableSortedDictionary<MemberId, string>.Empty;
-    private Membership _followed = new() { Incarnation = 0 };
+    private Membership _membership = new() { Incarnation = 0 };
     private MemberId _self;
     private ulong _incarnation;
     private int _format;
@@ -38,7 +38,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     {
         lock (_gate)
         {
-            _followed = membership;
+            _membership = membership;
             _announced = _announced.RemoveRange(membership.Removed);
             Update();
         }
@@ -55,7 +55,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
             return;
         lock (_gate)
         {
-            if (_followed.HasRemoved(member))
+            if (_membership.HasRemoved(member))
                 return;
             if (_announced.GetValueOrDefault(member) != address)
                 Remember(member, address);
@@ -111,7 +111,7 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
     private void Remember(MemberId member, string address)
     {
         if (_announced.Count >= MaxAnnounced)
-            _announced = _announced.RemoveRange(_announced.Keys.Where(known => _followed.Find(known) is null));
+            _announced = _announced.RemoveRange(_announced.Keys.Where(known => _membership.Find(known) is null));
         _announced = _announced.SetItem(member, address);
         Update();
     }
@@ -121,34 +121,34 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
         if (_ended)
             return;
         var next = _senders.ToBuilder();
-        var others = _followed.Members.Select(member => member.Id).Union(_announced.Keys)
+        var others = _membership.Members.Select(member => member.Id).Union(_announced.Keys)
             .Where(id => id != _self && AddressesOf(id).Length > 0).ToArray();
         foreach (var gone in _senders.Keys.Except(others))
-            Leave(next, gone);
+            RetireSender(next, gone);
         foreach (var member in others)
-            Keep(next, member);
+            EnsureSender(next, member);
         _senders = next.ToImmutable();
         _replaced.RemoveAll(sender => sender.HasEnded);
     }
 
     private string[] AddressesOf(MemberId id) =>
     [
-        .. new[] { _followed.Find(id)?.Address ?? "", _announced.GetValueOrDefault(id, "") }
+        .. new[] { _membership.Find(id)?.Address ?? "", _announced.GetValueOrDefault(id, "") }
             .Where(address => address.Length > 0).Distinct(StringComparer.Ordinal),
     ];
 
     private PeerRoute Route(MemberId member) => new(_self, member, _incarnation) { Format = _format };
 
     /// <summary>Keeps a removed member's sender for a while, so that it learns of its removal.</summary>
-    private void Leave(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId gone)
+    private void RetireSender(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId gone)
     {
         if (next[gone].HasEnded)
             next.Remove(gone);
         else if (!next[gone].IsLeaving)
-            next[gone].EndAfter(context.Options.Farewell);
+            next[gone].EndAfter(context.Options.RemovalLinger);
     }
 
-    private void Keep(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId member)
+    private void EnsureSender(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId member)
     {
         var addresses = AddressesOf(member);
         if (next.TryGetValue(member, out var sender))

@@ -19,7 +19,7 @@ internal sealed class LogBench : IDisposable
     public ILogDisk Disk { get; init; } = new PosixDisk();
 
     /// <summary>Reloads the keys on each access, as a startup does.</summary>
-    public LogHome Home => new()
+    public LogEnv Home => new()
     {
         Directory = Path,
         Disk = Disk,

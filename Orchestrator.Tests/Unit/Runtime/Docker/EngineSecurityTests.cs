@@ -51,7 +51,7 @@ public sealed class EngineSecurityTests
         var task = RuntimeTasks.Task("t1") with { Privileges = new() { Restrictions = HostRestrictions.NoHostVolumes } };
         var source = new SharedContainer(
             new Dependency("db") { Network = true, Volumes = sharesVolumes }, "c1", [new() { Type = "volume", Name = "data" }]);
-        var failure = await Record(() => EngineSecurity.RequirePlainVolumesAsync(client, task, [source], default));
+        var failure = await Record(() => EngineSecurity.RequireSafeVolumesAsync(client, task, [source], default));
         Assert.That(failure, sharesVolumes && !isPlain ? Does.Contain("volume data of db").And.Contain("use host-mount") : Is.Empty);
     }
 

@@ -71,12 +71,12 @@ internal sealed class StatusOutboxTests
         var outbox = new StatusOutbox(_clock);
         Put(outbox, 1, TaskState.Preparing);
         Assert.That(outbox.Take(), Is.Null);
-        Assert.That(outbox.DueIn(), Is.EqualTo(StatusOutbox.Passing));
+        Assert.That(outbox.DueIn(), Is.EqualTo(StatusOutbox.TransientDelay));
 
-        _clock.Advance(StatusOutbox.Passing / 2);
+        _clock.Advance(StatusOutbox.TransientDelay / 2);
         Put(outbox, 1, TaskState.Starting);
         Assert.That(outbox.Take(), Is.Null, "the new state does not extend the wait, nor end it");
-        _clock.Advance(StatusOutbox.Passing / 2);
+        _clock.Advance(StatusOutbox.TransientDelay / 2);
 
         Assert.That(Content(outbox.Take()), Is.EqualTo("#1: 1=starting"));
         Assert.That(outbox.DueIn(), Is.Null);

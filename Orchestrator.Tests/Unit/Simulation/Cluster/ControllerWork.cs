@@ -7,7 +7,7 @@ internal sealed class ControllerWork
 {
     private readonly SimulatedCluster _cluster;
     private readonly Office _leader;
-    private readonly ControllerAgenda _agenda;
+    private readonly ControllerQueue _agenda;
     private readonly HashSet<string> _refused = [];
     private IReadOnlyList<string> _decided = [];
     private ulong _seen;
@@ -17,7 +17,7 @@ internal sealed class ControllerWork
     public ControllerWork(SimulatedCluster cluster, Office leader, IController controller)
     {
         (_cluster, _leader) = (cluster, leader);
-        _agenda = new ControllerAgenda(controller, cluster.Random.NextDouble);
+        _agenda = new ControllerQueue(controller, cluster.Random.NextDouble);
         LookSoon();
     }
 

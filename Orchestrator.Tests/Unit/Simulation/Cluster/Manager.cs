@@ -20,7 +20,7 @@ internal sealed class Manager
 
     private readonly SimulatedCluster _cluster;
     private readonly MemberProcess _process;
-    private readonly LeadershipKeeper _leadership = new();
+    private readonly LeadershipTracker _leadership = new();
     private readonly OutstandingProposals _proposals;
     private readonly List<(Proposal Proposal, Action<Applied?> Answer)> _waiting = [];
     private (MemberId Leader, ulong Term) _leader;

@@ -15,7 +15,7 @@ internal sealed class Completer(CommandEntry root, Func<ArgumentKind, Task<IRead
     /// <summary>Top-level commands that are not in the catalog, such as <c>daemon</c>.</summary>
     public IEnumerable<Command> HostCommands { get; init; } = [];
 
-    /// <param name="words">after the program's name; the last one is being typed, perhaps ""</param>
+    /// <param name="words">the words after the program's name; the last one is incomplete and may be empty</param>
     public async Task<IReadOnlyList<string>> CandidatesAsync(IReadOnlyList<string> words)
     {
         var typed = words.Count == 0 ? "" : words[^1];

@@ -89,7 +89,7 @@ internal static class CredentialCommands
         var path = run.Text("--output") ?? (isToken ? null : $"{run.Arguments[0].Replace('/', '_')}.context");
         if (path == "-" && run.Context.OutIsTerminal)
             throw CliException.Usage("a context file is binary: redirect the output, or name a file");
-        // Before the request, because the credential is sent only once.
+        // Create the file before the request, because the server returns the credential only once.
         using var file = path is null or "-" ? null : run.Context.CreateFile(path, run.IsOn("--force"));
         var issued = await issue(request);
         run.Error.WriteLine($"Issued {request.Kind} {issued.Id} to {issued.User} ({string.Join(", ", issued.Roles)}), "

@@ -55,13 +55,13 @@ internal static class NamespaceCommands
         {
             new ListView<NamespaceDto>(
                 [
-                    new("Name", "NAME", space => space.Name),
+                    new("Name", "NAME", ns => ns.Name),
                     Usage("CPU", quota => quota.NanoCpus, cpus => $"{cpus / 1e9:0.###}"),
                     Usage("Memory", quota => quota.MemoryBytes, bytes => $"{bytes / 1048576.0:0.#}MiB"),
                     Usage("Tasks", quota => quota.Tasks, count => $"{count}"),
                     Usage("Ports", quota => quota.Ports, count => $"{count}"),
                 ], ["Name", "CPU", "Memory", "Tasks", "Ports"])
-                .Write(run, await run.Api.ListNamespacesAsync(ct), space => space.Name);
+                .Write(run, await run.Api.ListNamespacesAsync(ct), ns => ns.Name);
             return ExitCode.Ok;
         })
     {
@@ -82,8 +82,8 @@ internal static class NamespaceCommands
     /// <summary><c>3/10</c>, or <c>3</c> without a quota.</summary>
     private static Column<NamespaceDto> Usage(
         string field, Func<QuotaDto, long?> read, Func<long, FormattableString> format) =>
-        new(field, field.ToUpperInvariant(), space => string.Join('/',
-            new[] { read(space.Used ?? new()) ?? 0, read(space.Quota) }.OfType<long>()
+        new(field, field.ToUpperInvariant(), ns => string.Join('/',
+            new[] { read(ns.Used ?? new()) ?? 0, read(ns.Quota) }.OfType<long>()
                 .Select(value => format(value).ToString(CultureInfo.InvariantCulture))));
 
     private static async Task<NamespaceDto> RequestOfAsync(Invocation run, CancellationToken ct)

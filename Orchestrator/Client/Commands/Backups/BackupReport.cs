@@ -26,11 +26,11 @@ internal static class BackupReport
         run.Out.WriteLine();
         Column<BackupRunDto>[] columns =
         [
-            new("Volume", "VOLUME", one => one.Volume.Length > 0 ? one.Member ?? one.Volume : "(cluster)"),
-            new("Operation", "OPERATION", one => one.Operation),
-            new("Started", "STARTED", one => Ages.Ago(one.CreatedAt, run.Now)),
-            new("State", "STATE", one => one.Phase),
-            new("Snapshot", "SNAPSHOT", one => Short(one.Snapshot)),
+            new("Volume", "VOLUME", entry => entry.Volume.Length > 0 ? entry.Member ?? entry.Volume : "(cluster)"),
+            new("Operation", "OPERATION", entry => entry.Operation),
+            new("Started", "STARTED", entry => Ages.Ago(entry.CreatedAt, run.Now)),
+            new("State", "STATE", entry => entry.Phase),
+            new("Snapshot", "SNAPSHOT", entry => Short(entry.Snapshot)),
             new("Message", "MESSAGE", MessageOf),
         ];
         new ListView<BackupRunDto>(columns, Shown).Write(run.Out, runs, format: null);
@@ -38,7 +38,7 @@ internal static class BackupReport
 
     private static string MessageOf(BackupRunDto run)
     {
-        var removed = run.Removed is { } all ? $"deleted {string.Join(", ", all.Select(one => one.Id))}" : null;
+        var removed = run.Removed is { } all ? $"deleted {string.Join(", ", all.Select(entry => entry.Id))}" : null;
         string?[] parts = [run.Error ?? run.Waiting ?? run.Warning, run.Note, removed];
         return string.Join("; ", parts.OfType<string>());
     }

@@ -7,7 +7,10 @@ namespace Orchestrator.Client.Commands.Backups;
 /// <param name="Volume">the name or slot template under which the snapshot was saved</param>
 internal sealed record SnapshotRow(string Volume, VolumeSnapshotDto Snapshot);
 
-/// <summary>Joins the snapshots of a slot template's volumes with the dumps of one member.</summary>
+/// <summary>
+/// Lists snapshots. A slot template is a volume name that expands to one volume (a member) per task slot. Its list
+/// combines the snapshots of all members with the dumps that were saved under the template's name.
+/// </summary>
 internal static class SnapshotLists
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(5);
@@ -49,7 +52,7 @@ internal static class SnapshotLists
             return ([policy.Volume], policy.Volume == volume ? [] : [volume]);
         if (!volume.Contains(SlotTemplates.Slot, StringComparison.Ordinal))
             return ([volume], []);
-        var members = (await run.Api.ListVolumesAsync(null, ct)).Select(one => one.Name)
+        var members = (await run.Api.ListVolumesAsync(null, ct)).Select(candidate => candidate.Name)
             .Where(name => SlotTemplates.Matches(volume, name)).ToArray();
         if (members.Length > 0)
             return (members, [volume]);

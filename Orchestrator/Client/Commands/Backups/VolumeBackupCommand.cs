@@ -103,13 +103,13 @@ internal static class VolumeBackupCommand
     {
         var stored = await FindAsync(run, volume, ct);
         var old = stored ?? new BackupPolicyDto();
-        var like = run.Text("--like") is not { } other ? old
+        var basePolicy = run.Text("--like") is not { } other ? old
             : other.Length > 0 ? await run.Api.GetBackupPolicyAsync(other, ct)
             : throw CliException.Usage("--like is empty");
         var command = RepositoryFlags.Command(run);
         var consistency = run.Choice("--consistency", "stop", "command", "live")
             ?? (command is null ? old.Consistency : "command");
-        var schedule = run.Text("--schedule") ?? like.Schedule;
+        var schedule = run.Text("--schedule") ?? basePolicy.Schedule;
         var members = run.Choice("--members", "all", "one");
         if (members == "one")
             await run.Api.RequireBackupFeatureAsync("--members one", ct);
@@ -118,12 +118,12 @@ internal static class VolumeBackupCommand
             : null;
         if (restore is [_, ..])
             await run.Api.RequireBackupFeatureAsync("--restore-command", ct);
-        // A manager keeps only the commands of the volume's own policy, not those of its template's.
+        // A manager preserves the commands of the volume's own policy, but not those inherited from a slot template.
         if (consistency == "command" && old.Volume != volume)
             (command, restore) = (command ?? old.Command, restore ?? old.RestoreCommand);
         var policy = new BackupPolicyDto
         {
-            Repository = RepositoryFlags.Apply(run, like.Repository),
+            Repository = RepositoryFlags.Apply(run, basePolicy.Repository),
             Consistency = consistency,
             Command = command,
             RestoreCommand = restore,
@@ -131,12 +131,12 @@ internal static class VolumeBackupCommand
             MaxDowntime = run.Parse("--max-downtime", DurationSyntax.ParseNanoseconds)
                 ?? (consistency == "stop" ? old.MaxDowntime : null),
             Schedule = schedule,
-            TimeZone = run.Text("--time-zone") ?? (schedule is { Length: > 0 } ? like.TimeZone : null),
-            KeepLast = Count("--keep-last") ?? like.KeepLast,
-            KeepHourly = Count("--keep-hourly") ?? like.KeepHourly,
-            KeepDaily = Count("--keep-daily") ?? like.KeepDaily,
-            KeepWeekly = Count("--keep-weekly") ?? like.KeepWeekly,
-            KeepMonthly = Count("--keep-monthly") ?? like.KeepMonthly,
+            TimeZone = run.Text("--time-zone") ?? (schedule is { Length: > 0 } ? basePolicy.TimeZone : null),
+            KeepLast = Count("--keep-last") ?? basePolicy.KeepLast,
+            KeepHourly = Count("--keep-hourly") ?? basePolicy.KeepHourly,
+            KeepDaily = Count("--keep-daily") ?? basePolicy.KeepDaily,
+            KeepWeekly = Count("--keep-weekly") ?? basePolicy.KeepWeekly,
+            KeepMonthly = Count("--keep-monthly") ?? basePolicy.KeepMonthly,
             Passphrase = run.IsGiven("--passphrase-file") || (volume.Length == 0 && stored is null)
                 ? Passphrase.ForNew(run)
                 : null,

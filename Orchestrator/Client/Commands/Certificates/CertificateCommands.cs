@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Certificates;
 
 internal static class CertificateCommands
 {
-    private const int ShortError = 60;
+    private const int MaxErrorLength = 60;
 
     public static CliCommand BuildList() => new("certificate ls", "List the certificates of domains.", ListAsync)
     {
@@ -51,21 +51,21 @@ internal static class CertificateCommands
 
     private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
     {
-        var errorLength = run.IsOn("--no-trunc") || run.Text("--format") == "json" ? int.MaxValue : ShortError;
+        var errorLength = run.IsOn("--no-trunc") || run.Text("--format") == "json" ? int.MaxValue : MaxErrorLength;
         new ListView<CertificateDto>(
             [
-                new("Host", "HOST", one => one.Host),
-                new("Source", "SOURCE", one => one.Source),
-                new("State", "STATE", one => one.State),
-                new("Issuer", "ISSUER", one => one.Issuer ?? ""),
-                new("Services", "SERVICES", one => string.Join(", ", one.Services)),
-                new("Expires", "EXPIRES", one => Relative(one.NotAfter, run.Now)),
+                new("Host", "HOST", cert => cert.Host),
+                new("Source", "SOURCE", cert => cert.Source),
+                new("State", "STATE", cert => cert.State),
+                new("Issuer", "ISSUER", cert => cert.Issuer ?? ""),
+                new("Services", "SERVICES", cert => string.Join(", ", cert.Services)),
+                new("Expires", "EXPIRES", cert => Relative(cert.NotAfter, run.Now)),
                 new("NextAttempt", "NEXT RENEWAL",
-                    one => one.NextAttempt <= run.Now ? "now" : Relative(one.NextAttempt, run.Now)),
-                new("Error", "ERROR", one => ShownWords.Truncate(one.Error ?? "", errorLength)),
+                    cert => cert.NextAttempt <= run.Now ? "now" : Relative(cert.NextAttempt, run.Now)),
+                new("Error", "ERROR", cert => TextFormat.Truncate(cert.Error ?? "", errorLength)),
             ],
             ["Host", "Source", "State", "Expires", "NextAttempt", "Error"])
-            .Write(run, await run.Api.ListCertificatesAsync(ct), one => one.Host);
+            .Write(run, await run.Api.ListCertificatesAsync(ct), cert => cert.Host);
         return ExitCode.Ok;
     }
 

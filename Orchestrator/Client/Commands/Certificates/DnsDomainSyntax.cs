@@ -15,11 +15,11 @@ internal static class DnsDomainSyntax
         var fields = pairs.ToLookup(pair => pair.Key, pair => CsvFields.Required(pair.Key, pair.Value));
         return new DnsDomainDto
         {
-            Domain = One("domain"), Provider = One("provider"), Secret = One("secret"),
+            Domain = SingleValue("domain"), Provider = SingleValue("provider"), Secret = SingleValue("secret"),
             Namespaces = [.. fields["namespace"]], Resolvers = [.. fields["resolver"]],
         };
 
-        string One(string key) => fields[key].ToArray() is [var value]
+        string SingleValue(string key) => fields[key].ToArray() is [var value]
             ? value
             : throw new FormatException($"exactly one {key} is required: expected {Usage}");
     }

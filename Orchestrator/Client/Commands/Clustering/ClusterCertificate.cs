@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Clustering;
 
 internal static class ClusterCertificate
 {
-    private const int NamesShown = 5;
+    private const int MaxNamesShown = 5;
 
     private static readonly TimeSpan PollPeriod = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan WaitLimit = TimeSpan.FromMinutes(10);
@@ -106,8 +106,8 @@ internal static class ClusterCertificate
     }
 
     private static string ProgressOf(SwarmDto swarm) => swarm.RootRotationPendingNodes is { Count: > 0 } nodes
-        ? $"Rotating the CA: waiting for {string.Join(", ", nodes.Take(NamesShown))}"
-            + (nodes.Count > NamesShown ? " and others" : "")
+        ? $"Rotating the CA: waiting for {string.Join(", ", nodes.Take(MaxNamesShown))}"
+            + (nodes.Count > MaxNamesShown ? " and others" : "")
         : "Rotating the CA";
 
     private static void Report(Invocation run, string line)

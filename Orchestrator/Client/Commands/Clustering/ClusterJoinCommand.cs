@@ -41,9 +41,9 @@ internal static class ClusterJoinCommand
         };
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
         await api.JoinSwarmAsync(request, ct);
-        var own = await NameSearch.SwarmInfoAsync(run, ct);
-        var role = own.ControlAvailable ? "manager" : "worker";
-        run.Error.WriteLine($"This host joined the cluster as a {role}, as node {own.NodeId}.");
+        var info = await NameSearch.SwarmInfoAsync(run, ct);
+        var role = info.ControlAvailable ? "manager" : "worker";
+        run.Error.WriteLine($"This host joined the cluster as a {role}, as node {info.NodeId}.");
         return ExitCode.Ok;
     }
 }

@@ -12,7 +12,7 @@ internal static class ClusterUnlock
 
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
-        // Before the prompt, so that nobody enters the key in vain.
+        // Check the state first, so that the user is not prompted for a key that cannot be used.
         switch ((await run.Api.GetInfoAsync(ct)).Swarm.LocalNodeState)
         {
             case "inactive":

@@ -9,7 +9,7 @@ internal static class UnlockKeyCommand
         Flags = [Flag.Switch("--rotate", "Rotate the unlock key"), Flag.Quiet("Only print the key")],
     };
 
-    /// <summary>The key on stdout, and the explanation on stderr.</summary>
+    /// <summary>Prints the key to stdout, and the explanation to stderr.</summary>
     public static async Task PrintAsync(Invocation run, CancellationToken ct)
     {
         var key = await KeyAsync(run, ct);
@@ -43,6 +43,6 @@ internal static class UnlockKeyCommand
     private static async Task<string> KeyAsync(Invocation run, CancellationToken ct) =>
         await run.Api.GetUnlockKeyAsync(ct) is { Length: > 0 } key ? key : throw AutolockIsOff("no unlock key is set");
 
-    private static CliException AutolockIsOff(string what) =>
-        new(ExitCode.Failed, what, fix: "Turn autolock on: swarmnet update --autolock=true");
+    private static CliException AutolockIsOff(string message) =>
+        new(ExitCode.Failed, message, fix: "Turn autolock on: swarmnet update --autolock=true");
 }

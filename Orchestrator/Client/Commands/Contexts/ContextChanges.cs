@@ -16,7 +16,7 @@ internal static class ContextChanges
     };
 
     public static CliCommand BuildCreate() => new("context create", "Create a context.", (run, ct) =>
-        CreateAsync(run, Changed(run, new ClusterContext()), replace: false, ct))
+        CreateAsync(run, ApplyFlags(run, new ClusterContext()), replace: false, ct))
     {
         Examples =
         [
@@ -63,7 +63,7 @@ internal static class ContextChanges
     private static async Task<int> CreateAsync(Invocation run, ClusterContext saved, bool replace, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
-        using var held = await store.LockAsync(ct);
+        using var storeLock = await store.LockAsync(ct);
         if (!replace && store.Contains(name))
             throw new CliException(
                 ExitCode.Conflict, $"context {name} already exists", null,
@@ -95,13 +95,13 @@ internal static class ContextChanges
         var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
         if (!Array.Exists(Settings(), flag => run.IsGiven(flag.Name)))
             throw CliException.Usage("nothing to update", null, "See: swarmnet context update --help");
-        using var held = await store.LockAsync(ct);
-        store.Write(name, Changed(run, store.Read(name)));
+        using var storeLock = await store.LockAsync(ct);
+        store.Write(name, ApplyFlags(run, store.Read(name)));
         run.Out.WriteLine(name);
         return ExitCode.Ok;
     }
 
-    private static ClusterContext Changed(Invocation run, ClusterContext saved)
+    private static ClusterContext ApplyFlags(Invocation run, ClusterContext saved)
     {
         var (certificate, key, token) = (Content("--cert"), Content("--key"), Content("--token-file"));
         if (token is not null && (certificate ?? key) is not null)
@@ -138,7 +138,7 @@ internal static class ContextChanges
     private static async Task<int> UseAsync(Invocation run, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(run.Context), run.Arguments[0]);
-        using var held = await store.LockAsync(ct);
+        using var storeLock = await store.LockAsync(ct);
         if (name != ContextStore.Default)
             store.Read(name);
         store.Use(name);
@@ -152,7 +152,7 @@ internal static class ContextChanges
     private static async Task<int> RemoveAsync(Invocation run, CancellationToken ct)
     {
         var store = ContextStore.Of(run.Context);
-        using var held = await store.LockAsync(ct);
+        using var storeLock = await store.LockAsync(ct);
         return await BatchRun.EachAsync(run, name =>
         {
             if (name != ContextStore.Default && !store.Contains(name))

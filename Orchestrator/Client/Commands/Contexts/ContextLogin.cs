@@ -10,7 +10,7 @@ internal static class ContextLogin
 {
     private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(10);
 
-    /// <summary>What RFC 8628 adds to the polling interval after <c>slow_down</c>.</summary>
+    /// <summary>Added to the polling interval after <c>slow_down</c>, as RFC 8628 requires.</summary>
     private static readonly TimeSpan Slowdown = TimeSpan.FromSeconds(5);
 
     public static CliCommand Build() => new(
@@ -54,7 +54,7 @@ internal static class ContextLogin
             throw new CliException(
                 ExitCode.NotConverged, $"the login was not completed within {TimeLimit.TotalMinutes:0} minutes");
         }
-        using var held = await store.LockAsync(ct);
+        using var storeLock = await store.LockAsync(ct);
         saved = RequireLoginPossible(name, store.Read(name));
         store.Write(name, saved with { Login = SavedLogin.Of(provider, result, run.Now) });
         run.Out.WriteLine($"Logged in as {result.User}");
@@ -92,7 +92,7 @@ internal static class ContextLogin
     {
         using var listener = new RedirectListener((int?)run.Parse("--port", PublishSyntax.ParsePort) ?? 0);
         var start = await client.StartAsync(provider, listener.Url, ct);
-        run.Error.WriteLine(run.Context.OpenPage(start.Url)
+        run.Error.WriteLine(run.Context.OpenInBrowser(start.Url)
             ? "Continue in the browser. If none opens, use this URL:"
             : "Open this URL in a browser on this host, or run the command with --device:");
         run.Error.WriteLine(start.Url);
@@ -137,7 +137,7 @@ internal static class ContextLogin
     private static async Task<int> LogoutAsync(Invocation run, CancellationToken ct)
     {
         var (store, name) = (ContextStore.Of(run.Context), NameOf(run));
-        using var held = await store.LockAsync(ct);
+        using var storeLock = await store.LockAsync(ct);
         var saved = store.Read(name);
         store.Write(name, saved with { Login = null });
         run.Out.WriteLine(saved.Login is null ? $"Context {name} has no login" : $"Logged out of context {name}");

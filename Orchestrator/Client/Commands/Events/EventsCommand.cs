@@ -106,11 +106,11 @@ internal static class EventsCommand
         private static string Text(EventDto evt)
         {
             var name = evt.Actor.Attributes.GetValueOrDefault("name", evt.Actor.Id);
-            var more = evt.Actor.Attributes.Where(attribute => attribute.Key != "name")
+            var details = evt.Actor.Attributes.Where(attribute => attribute.Key != "name")
                 .Select(attribute => $"{attribute.Key}={attribute.Value}");
             var time = DateTimeOffset.FromUnixTimeSeconds(evt.Time);
             var text = $"{time:yyyy-MM-dd'T'HH:mm:ss'Z'} {evt.Type} {evt.Action} {name}";
-            return more.Any() ? $"{text} ({string.Join(", ", more)})" : text;
+            return details.Any() ? $"{text} ({string.Join(", ", details)})" : text;
         }
     }
 }

@@ -9,7 +9,7 @@ internal static class GatewayCommands
     private const string Trusted = "--trusted-proxy";
     private const string ProxyProtocol = "--proxy-protocol";
 
-    /// <summary>For the nodes to try the ports, and to report those that a host program has.</summary>
+    /// <summary>The time for nodes to bind the ports, and to report those that another program uses.</summary>
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(3);
 
     public static CliCommand BuildInspect() => new("gateway inspect", "Show the gateway's settings.", async (run, ct) =>

@@ -82,7 +82,7 @@ internal static class ServiceUrls
         {
             if (!run.IsOn("--detach"))
                 await new Poller(run.Context.Clock, PollInterval) { Limit = PollLimit }.UntilAsync(async () =>
-                    (await run.Api.ListRoutesAsync(service, ct)).All(one => one.Status != RouteDto.PortUnknown), ct);
+                    (await run.Api.ListRoutesAsync(service, ct)).All(item => item.Status != RouteDto.PortUnknown), ct);
             var names = GatewayOptions.Domains.Read(spec.Labels).Select(GatewayOptions.NameOf).ToList();
             var routes = await run.Api.DiagnoseRoutesAsync(service, ct);
             return [.. routes.OrderBy(route => names.IndexOf(route.Host + route.Path.TrimEnd('/')))];

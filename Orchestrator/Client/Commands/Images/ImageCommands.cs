@@ -119,7 +119,7 @@ internal static class ImageCommands
     private static Column<PushedImageDto>[] Columns(DateTimeOffset now) =>
     [
         new("Name", "NAME", image => image.Name),
-        new("ID", "ID", image => ShownWords.Id(image.Digest.Split(':')[^1], inFull: false)),
+        new("ID", "ID", image => TextFormat.Id(image.Digest.Split(':')[^1], inFull: false)),
         new("Pushed", "PUSHED", image => image.TaggedAt is { } at ? Ages.Ago(at, now) : "(untagged)"),
         new("Size", "SIZE", image => Amounts.OfBytes(image.Size)),
         new("Nodes", "NODES", image => image.Nodes.Count.ToString(CultureInfo.InvariantCulture)),
@@ -130,7 +130,7 @@ internal static class ImageCommands
 
     private static async Task UntagAsync(Invocation run, string image, CancellationToken ct)
     {
-        using var api = PushedImageClient.OpenPatient(run);
+        using var api = PushedImageClient.OpenLongRunning(run);
         var results = await api.UntagImageAsync(ImageSource.TagOf(image), ct);
         var problems = results.Count(node => NodeResults.WriteProblem(run, node));
         if (problems > 0)
@@ -145,7 +145,7 @@ internal static class ImageCommands
         if (!run.IsOn("--force"))
             await Confirmation.AskAsync(
                 run, "This removes unneeded images, including pushed images that no service uses yet. Continue?", ct);
-        using var api = PushedImageClient.OpenPatient(run);
+        using var api = PushedImageClient.OpenLongRunning(run);
         var results = await api.PruneImagesAsync(run.List(Node), minAge / 1_000_000_000, ct);
         foreach (var node in results)
         {

@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Commands.Images;
 /// <summary>Sends one image to the nodes, each of which gets only the layers that it lacks.</summary>
 internal sealed class ImagePush(Invocation run, Stream archive, string tag, ArchivedImage image)
 {
-    private const int NodesAtOnce = 4;
+    private const int MaxParallel = 4;
     private const int BarWidth = 20;
 
     private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(100);
@@ -28,7 +28,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
     /// <exception cref="CliException">a node failed, or none could take the image</exception>
     public async Task<string> RunAsync(IReadOnlyList<string> nodes, CancellationToken ct)
     {
-        using var api = PushedImageClient.OpenPatient(run);
+        using var api = PushedImageClient.OpenLongRunning(run);
         var plan = await PlanAsync(api, nodes, ct);
         var results = plan.Nodes.ToArray();
         var sent = new long[results.Length];
@@ -37,7 +37,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
             ? ProgressPrinter.For(run.Context)
             : null;
         await Parallel.ForAsync(
-            0, results.Length, new ParallelOptions { MaxDegreeOfParallelism = NodesAtOnce, CancellationToken = ct },
+            0, results.Length, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
             async (i, token) =>
             {
                 if (IsUsable(results[i]))
@@ -60,7 +60,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
     /// <exception cref="CliException">the manager would refuse the push</exception>
     public async Task CheckAsync(CancellationToken ct)
     {
-        using var api = PushedImageClient.OpenPatient(run);
+        using var api = PushedImageClient.OpenLongRunning(run);
         await PlanAsync(api, [], ct);
     }
 
@@ -113,7 +113,7 @@ internal sealed class ImagePush(Invocation run, Stream archive, string tag, Arch
             var filled = new string('=', (int)(BarWidth * _sent / _total));
             var line = $"[{filled,-BarWidth}] {Amounts.OfBytes(_sent)} of {Amounts.OfBytes(_total)}"
                 + (_sent < _total ? "" : ", unpacking") + $": {tag}";
-            _bar.Show([ShownWords.Truncate(line, Math.Max(run.Context.TerminalSize().Width - 1, 2))]);
+            _bar.Show([TextFormat.Truncate(line, Math.Max(run.Context.TerminalSize().Width - 1, 2))]);
         }
     }
 }

@@ -10,7 +10,7 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
 {
     public void Dispose() => Archive.Dispose();
 
-    /// <summary>The one spelling of an image argument.</summary>
+    /// <summary>Normalizes an image argument to <c>name:tag</c>.</summary>
     public static string TagOf(string image) => ImageName.TryParse(image, out var name) && name.Digest.Length == 0
         ? PushedReference.TagOf(name)
         : throw CliException.Usage(
@@ -123,7 +123,7 @@ internal sealed record ImageSource(Stream Archive, IReadOnlyList<KeyValuePair<st
     /// <summary>A tag has one platform: this host's, if the archive has several.</summary>
     private static ArchivedImage Preferred(ImmutableArray<ArchivedImage> images)
     {
-        var own = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64";
-        return images.FirstOrDefault(image => image.Config.Platform.Architecture == own) ?? images[0];
+        var hostArch = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64";
+        return images.FirstOrDefault(image => image.Config.Platform.Architecture == hostArch) ?? images[0];
     }
 }

@@ -13,8 +13,8 @@ internal static class PushedImageClient
     public static ArgumentKind Kind { get; } = new("image", async (api, ct) =>
         (await api.ListPushedImagesAsync(ct)).Where(image => image.TaggedAt is not null).Select(image => image.Name));
 
-    /// <summary>For calls that wait for the nodes' disks. The manager's own limits end them earlier.</summary>
-    public static ApiClient OpenPatient(Invocation run) =>
+    /// <summary>A client with a long timeout, for calls that wait for disks. The manager times out first.</summary>
+    public static ApiClient OpenLongRunning(Invocation run) =>
         new(run.Address, run.Context.Clock) { Timeout = TimeSpan.FromHours(2) };
 
     public static Task<IReadOnlyList<PushedImageDto>> ListPushedImagesAsync(this ApiClient api, CancellationToken ct) =>

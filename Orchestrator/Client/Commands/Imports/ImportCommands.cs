@@ -4,7 +4,7 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary><c>swarmnet import</c>. An argument names a stack, or a service that is in no stack.</summary>
+/// <summary><c>swarmnet import</c>. Each argument names a unit: a stack, or a service outside a stack.</summary>
 internal static class ImportCommands
 {
     private const string All = "--all";
@@ -100,20 +100,20 @@ internal static class ImportCommands
     private static async Task<int> PlanAsync(Invocation run, CancellationToken ct)
     {
         using var import = new ImportRun(run, PlanFlags);
-        var scene = await import.ReadAsync(ct);
-        var objects = new ObjectPlan(scene, Named(run));
-        var plans = CutoverPlan.For(scene, Named(run) ?? scene.Units);
+        var state = await import.ReadAsync(ct);
+        var objects = new ObjectPlan(state, Named(run));
+        var plans = CutoverPlan.For(state, Named(run) ?? state.Units);
         foreach (var plan in plans)
-            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, scene.New, plan, objects.Labels.Count == 0, ct));
-        PlanText.Write(run.Out, scene, objects, plans, Named(run) ?? scene.Units);
+            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, state.New, plan, objects.Labels.Count == 0, ct));
+        PlanText.Write(run.Out, state, objects, plans, Named(run) ?? state.Units);
         return ExitCode.Ok;
     }
 
     private static async Task<int> PrepareAsync(Invocation run, CancellationToken ct)
     {
         using var import = new ImportRun(run, PrepareFlags);
-        var scene = await import.ReadAsync(ct);
-        await ObjectImport.RunAsync(import, scene, new ObjectPlan(scene, Named(run)), CutoverPlan.General(scene), ct);
+        var state = await import.ReadAsync(ct);
+        await ObjectImport.RunAsync(import, state, new ObjectPlan(state, Named(run)), CutoverPlan.General(state), ct);
         return ExitCode.Ok;
     }
 
@@ -121,29 +121,29 @@ internal static class ImportCommands
     {
         RequireSelection(run);
         using var import = new ImportRun(run, CutoverFlags);
-        var scene = await import.ReadAsync(ct);
-        var units = Named(run) ?? [.. scene.Units];
-        foreach (var unit in units.Where(scene.IsMoved))
+        var state = await import.ReadAsync(ct);
+        var units = Named(run) ?? [.. state.Units];
+        foreach (var unit in units.Where(state.IsMoved))
             import.Log($"{unit} is already in swarmnet.");
-        var plans = CutoverPlan.For(scene, units);
-        var objects = new ObjectPlan(scene, Named(run));
+        var plans = CutoverPlan.For(state, units);
+        var objects = new ObjectPlan(state, Named(run));
         if (plans.All(plan => plan.IsUnderWay))
             objects.Findings.RemoveAll(finding => !finding.Blocks);
         await ObjectImport.RunAsync(
-            import, scene, objects, [.. CutoverPlan.General(scene), .. plans.SelectMany(Open)], ct);
+            import, state, objects, [.. CutoverPlan.General(state), .. plans.SelectMany(OpenFindings)], ct);
 
-        scene = await import.ReadAsync(ct);
+        state = await import.ReadAsync(ct);
         foreach (var plan in plans)
-            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, scene.New, plan, checksPlacement: true, ct));
-        import.Require(plans.SelectMany(Open), "the cutover has open points, so no service was stopped");
+            plan.Findings.AddRange(await ManagerCheck.RunAsync(run, state.New, plan, checksPlacement: true, ct));
+        import.Require(plans.SelectMany(OpenFindings), "the cutover has open points, so no service was stopped");
         foreach (var group in plans)
         {
             // Tasks may have moved while the earlier groups were cut over.
-            scene = await import.ReadAsync(ct);
-            foreach (var plan in CutoverPlan.For(scene, group.Units).Where(plan => plan.Services.Count > 0))
+            state = await import.ReadAsync(ct);
+            foreach (var plan in CutoverPlan.For(state, group.Units).Where(plan => plan.Services.Count > 0))
             {
-                import.Require(Open(plan), $"{plan.Title} has open points, so it was not stopped");
-                await new StackCutover(import, scene.New, plan).RunAsync(ct);
+                import.Require(OpenFindings(plan), $"{plan.Title} has open points, so it was not stopped");
+                await new StackCutover(import, state.New, plan).RunAsync(ct);
                 import.Log($"Now in swarmnet: {plan.Title}");
                 run.Error.WriteLine(
                     $"To return to Swarm: swarmnet import rollback {import.Source} {string.Join(' ', plan.Units)}");
@@ -151,7 +151,7 @@ internal static class ImportCommands
         }
         return ExitCode.Ok;
 
-        static IEnumerable<ImportFinding> Open(CutoverPlan plan) =>
+        static IEnumerable<ImportFinding> OpenFindings(CutoverPlan plan) =>
             plan.Findings.Where(finding => finding.Blocks || !plan.IsUnderWay);
     }
 
@@ -159,9 +159,9 @@ internal static class ImportCommands
     {
         RequireSelection(run);
         using var import = new ImportRun(run, RollbackFlags);
-        var scene = await import.ReadAsync(ct);
+        var state = await import.ReadAsync(ct);
         await import.Old.RemoveReadersAsync(ct);
-        var plan = new ReturnPlan(scene, Named(run) ?? [.. scene.Units]);
+        var plan = new ReturnPlan(state, Named(run) ?? [.. state.Units]);
         // Once swarmnet's services are gone, a warning would only prolong the downtime.
         import.Require(
             plan.Findings.Where(finding => finding.Blocks || plan.Removed.Count > 0),
@@ -172,7 +172,7 @@ internal static class ImportCommands
             return ExitCode.Ok;
         foreach (var note in plan.Findings.Where(finding => finding.Risk is null))
             run.Error.WriteLine(note);
-        await new StackReturn(import, scene.Old, plan).RunAsync(ct);
+        await new SwarmRollback(import, state.Old, plan).RunAsync(ct);
         import.Log($"Back in Swarm: {string.Join(", ", plan.Units)}");
         return ExitCode.Ok;
     }

@@ -23,7 +23,7 @@ internal sealed class ImportRun : IDisposable
 
     private readonly HashSet<string> _given;
 
-    /// <param name="flags">of the command; asking for any other one would throw</param>
+    /// <param name="flags">the command's flags; reading any other flag would throw</param>
     public ImportRun(Invocation run, IEnumerable<Option> flags)
     {
         (Run, _given) = (run, [.. flags.Select(flag => flag.Name).Where(run.IsGiven)]);
@@ -54,44 +54,44 @@ internal sealed class ImportRun : IDisposable
 
     public OldSwarmClient Old { get; }
 
-    /// <summary>For each wait.</summary>
+    /// <summary>The timeout of each wait.</summary>
     public TimeSpan Timeout { get; }
 
-    /// <summary>The part that a suggested command needs to reach the same swarm.</summary>
+    /// <summary>The flags that a suggested command needs in order to reach the same swarm.</summary>
     public string Source => $"{FromFlag} {Run.Text(FromFlag)}"
         + (Run.Text(CertificatesFlag) is { } path ? $" {CertificatesFlag} {path}" : "");
 
-    public async Task<ImportScene> ReadAsync(CancellationToken ct)
+    public async Task<ImportState> ReadAsync(CancellationToken ct)
     {
         var old = await Old.ReadAsync(ct);
         var cluster = await Run.Api.ReadClusterAsync(
             old.Services.Select(service => service.Spec.TaskTemplate!.ContainerSpec!.Image).OfType<string>(), ct);
         if (cluster.Nodes.Any(node => node.Id == old.NodeId))
             throw CliException.Usage($"{FromFlag} names this swarmnet cluster", null, "Name Docker's own socket.");
-        var scene = new ImportScene(old, cluster)
+        var state = new ImportState(old, cluster)
         {
             AssumedDown = List(AssumeDownFlag).ToHashSet(),
             VolumeChoices = _given.Contains(VolumeFlag)
                 ? Run.Map(VolumeFlag)!
                 : ImmutableDictionary<string, string>.Empty,
         };
-        scene.RequireUnits(Run.Arguments);
+        state.RequireUnits(Run.Arguments);
         var volumes = old.Services.SelectMany(service => TaskStorage.Of(service, cluster))
             .Where(storage => storage.Kind == StorageKind.Local).Select(storage => storage.Name);
-        return scene.VolumeChoices.Keys.Except(volumes).FirstOrDefault() is { } unused
+        return state.VolumeChoices.Keys.Except(volumes).FirstOrDefault() is { } unused
             ? throw CliException.Usage($"{VolumeFlag} {unused}: no Swarm service mounts a local volume of that name")
-            : scene;
+            : state;
     }
 
     /// <exception cref="CliException">something is blocked, or a warning is not accepted</exception>
-    public void Require(IEnumerable<ImportFinding> findings, string what)
+    public void Require(IEnumerable<ImportFinding> findings, string message)
     {
-        var open = findings.Where(one => one.Blocks || (one.Risk is { } risk && !List(AcceptFlag).Contains(risk)))
+        var open = findings.Where(x => x.Blocks || (x.Risk is { } risk && !List(AcceptFlag).Contains(risk)))
             .Distinct().ToList();
         if (open.Count > 0)
-            throw new CliException(ExitCode.Conflict, what, string.Join('\n', open), open.Exists(one => one.Blocks)
+            throw new CliException(ExitCode.Conflict, message, string.Join('\n', open), open.Exists(x => x.Blocks)
                 ? "Remove the causes, then run the command again."
-                : $"To continue anyway, add: {AcceptFlag} {string.Join(',', open.Select(one => one.Risk).Distinct())}");
+                : $"To continue anyway, add: {AcceptFlag} {string.Join(',', open.Select(x => x.Risk).Distinct())}");
     }
 
     public void Log(string line)
@@ -100,9 +100,9 @@ internal sealed class ImportRun : IDisposable
         Run.Out.Flush();
     }
 
-    /// <param name="goal">follows "waiting for"</param>
-    /// <param name="obstacles">returns nothing once the goal is reached</param>
-    /// <exception cref="CliException">the time is over</exception>
+    /// <param name="goal">printed after "waiting for"</param>
+    /// <param name="obstacles">returns the reasons to keep waiting; empty once the goal is reached</param>
+    /// <exception cref="CliException">the wait timed out</exception>
     public async Task WaitAsync(
         string goal, Func<CancellationToken, Task<IEnumerable<string>>> obstacles, CancellationToken ct)
     {
@@ -113,12 +113,12 @@ internal sealed class ImportRun : IDisposable
             throw new CliException(ExitCode.NotConverged, $"timed out waiting for {goal}", string.Join('\n', reasons));
     }
 
-    /// <summary>Runs steps that leave stacks stopped if they fail, and then says how to go on.</summary>
+    /// <summary>Runs steps that leave stacks stopped on failure, and adds recovery commands to the error.</summary>
     public async Task GuardAsync(IEnumerable<string> units, Func<Task> steps)
     {
         var arguments = $"{Source} {string.Join(' ', units)}";
         var auth = _given.Contains(ImageFlags.WithAuth) ? $"{ImageFlags.WithAuth} " : "";
-        var ways = $"To finish in swarmnet: swarmnet import cutover {auth}{arguments}\n"
+        var recovery = $"To finish in swarmnet: swarmnet import cutover {auth}{arguments}\n"
             + $"To return to Swarm: swarmnet import rollback {arguments}";
         try
         {
@@ -126,11 +126,11 @@ internal sealed class ImportRun : IDisposable
         }
         catch (CliException e)
         {
-            throw new CliException(e.ExitCode, e.Message, e.Where, e.Fix is null ? ways : $"{e.Fix}\n{ways}");
+            throw new CliException(e.ExitCode, e.Message, e.Where, e.Fix is null ? recovery : $"{e.Fix}\n{recovery}");
         }
         catch (OperationCanceledException)
         {
-            Run.Error.WriteLine($"Interrupted: the services may be stopped in both systems.\n{ways}");
+            Run.Error.WriteLine($"Interrupted: the services may be stopped in both systems.\n{recovery}");
             throw;
         }
     }

@@ -60,7 +60,7 @@ internal static class ManagerCheck
         if (placement.Placed >= Math.Min(desired, move.Record.Running))
             return;
         var text = $"only {placement.Placed} of {desired} tasks fit on " + (move.DataHosts.Count > 0
-            ? $"{ImportScene.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");
+            ? $"{ImportState.Join(move.DataHosts)}, where its data is" : "swarmnet's nodes");
         findings.Add(move.DataHosts.Count > 0 || placement.Tasks == 0
             ? ImportFinding.Blocker(subject, $"{text}: {placement.Next.Reason}")
             : ImportFinding.Warning(ImportRisks.Placement, subject, $"{text}: {placement.Next.Reason}"));

@@ -19,7 +19,7 @@ internal static class NewClusterClient
     private const string UnreachableHeader = "X-Swarmnet-Unreachable-Nodes";
     private const string SwarmPrefix = "com.docker.swarm.";
 
-    /// <param name="images">those without a digest are looked up on the nodes</param>
+    /// <param name="images">images without a digest are looked up on the nodes</param>
     public static async Task<NewCluster> ReadClusterAsync(
         this ApiClient api, IEnumerable<string> images, CancellationToken ct)
     {
@@ -56,7 +56,7 @@ internal static class NewClusterClient
             Tasks = tasks,
             Engines = new(
                 Without(engines.Select(NameSearch.NameOf), unreachable),
-                [.. Items(containers).Where(one => (string?)one["State"] != "unknown").Select(Container)]),
+                [.. Items(containers).Where(x => (string?)x["State"] != "unknown").Select(Container)]),
         };
     }
 
@@ -83,15 +83,15 @@ internal static class NewClusterClient
         (string)volume["Node"]!, ((string?)volume["Name"] ?? "").Split('/')[^1], new DriverDto
         {
             Name = (string?)volume["Driver"],
-            Options = (volume["Options"] as JsonObject)?.ToDictionary(one => one.Key, one => (string?)one.Value ?? ""),
+            Options = (volume["Options"] as JsonObject)?.ToDictionary(x => x.Key, x => (string?)x.Value ?? ""),
         });
 
     private static HostContainer Container(JsonNode container)
     {
         string Label(string name) => (string?)container["Labels"]?[name] ?? "";
 
-        // "/HOST/NAME" follows the plain names, among which a link has three parts too.
-        var name = Items(container["Names"]).Select(one => ((string)one!).Split('/'))
+        // "/HOST/NAME" comes after the engine's own names, in which a legacy link also has three parts.
+        var name = Items(container["Names"]).Select(x => ((string)x!).Split('/'))
             .LastOrDefault(parts => parts.Length == 3);
         return new(name?.ElementAtOrDefault(1) ?? "", (string?)container["Id"] ?? "", name?[^1] ?? "")
         {

@@ -8,24 +8,24 @@ namespace Orchestrator.Client.Commands.Imports;
 /// <summary>Carries out an <see cref="ObjectPlan"/>. All secrets are read before anything is created.</summary>
 internal static class ObjectImport
 {
-    /// <param name="others">findings that must not be open either</param>
+    /// <param name="others">further findings, which also stop the import if they block or are not accepted</param>
     public static async Task RunAsync(
-        ImportRun import, ImportScene scene, ObjectPlan plan, IEnumerable<ImportFinding> others, CancellationToken ct)
+        ImportRun import, ImportState state, ObjectPlan plan, IEnumerable<ImportFinding> others, CancellationToken ct)
     {
         var (api, sources) = (import.Run.Api, new SecretSources(import));
-        var data = sources.ReadFiles(scene.Old);
+        var data = sources.ReadFiles(state.Old);
         var withoutFile = plan.Secrets.Where(secret => !data.ContainsKey(secret.Spec.Name!)).ToLookup(sources.CanRead);
         await import.Old.RemoveReadersAsync(ct);
         import.Require(
             [
                 .. others, .. plan.Findings, .. withoutFile[false].Where(plan.IsUsed).Select(SecretSources.Missing),
-                .. await DifferingAsync(import, scene, data, ct),
+                .. await DifferingAsync(import, state, data, ct),
             ],
             "the import has open points, so nothing was changed");
         foreach (var secret in withoutFile[false])
             import.Run.Error.WriteLine($"Warning: the unused secret {secret.Spec.Name} has no data, and is skipped");
         if (withoutFile[true].ToList() is [_, ..] unread)
-            foreach (var (name, value) in await sources.ReadThroughTaskAsync(scene.Old, unread, ct))
+            foreach (var (name, value) in await sources.ReadThroughTaskAsync(state.Old, unread, ct))
                 data[name] = value;
 
         foreach (var (node, added) in plan.Labels)
@@ -45,7 +45,7 @@ internal static class ObjectImport
             import.Log($"Creating config {config.Name}");
             await api.CreateFileAsync(TaskFileClient.Config, config, ct);
         }
-        foreach (var secret in plan.Secrets.Select(one => one.Spec).Where(one => data.ContainsKey(one.Name!)))
+        foreach (var secret in plan.Secrets.Select(item => item.Spec).Where(item => data.ContainsKey(item.Name!)))
         {
             import.Log($"Creating secret {secret.Name}");
             await api.CreateFileAsync(
@@ -55,10 +55,10 @@ internal static class ObjectImport
 
     /// <summary>An update with the same labels changes nothing, and is refused if the data differs.</summary>
     private static async Task<List<ImportFinding>> DifferingAsync(
-        ImportRun import, ImportScene scene, Dictionary<string, byte[]> files, CancellationToken ct)
+        ImportRun import, ImportState state, Dictionary<string, byte[]> files, CancellationToken ct)
     {
         var findings = new List<ImportFinding>();
-        foreach (var secret in scene.New.Secrets.Where(one => files.ContainsKey(one.Spec.Name!)))
+        foreach (var secret in state.New.Secrets.Where(item => files.ContainsKey(item.Spec.Name!)))
             try
             {
                 await import.Run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, new TaskFileSpecDto

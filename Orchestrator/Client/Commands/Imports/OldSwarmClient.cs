@@ -13,7 +13,9 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>API calls to a manager of Docker's Swarm mode. Specs are edited as JSON, so that no field is lost.
+/// <summary>
+/// API calls to a manager of Docker's Swarm mode. Specs are edited as JSON, so that no field is lost. A reader is a
+/// temporary service through which the import reads secrets.
 /// </summary>
 internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : IDisposable
 {
@@ -40,8 +42,8 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
             .ToLookup(service => service.Spec.Labels?.ContainsKey(ReaderLabel) == true);
         var networks = (await _api.ListNetworksAsync(null, ct)).ToList();
         // The list omits the swarm's own records of "host" and "bridge".
-        foreach (var id in services[false].SelectMany(one => one.Networks).Select(one => one.Target ?? "").Distinct())
-            if (!networks.Exists(one => one.Id == id || one.Name == id) && await FindNetworkAsync(id, ct) is { } found)
+        foreach (var id in services[false].SelectMany(x => x.Networks).Select(x => x.Target ?? "").Distinct())
+            if (!networks.Exists(x => x.Id == id || x.Name == id) && await FindNetworkAsync(id, ct) is { } found)
                 networks.Add(found);
         var plugins = await _api.ListServicesAsync(FilterSyntax.ToJson([new("runtime", "plugin")]), false, ct);
         var settings = cluster["Spec"]?.Deserialize(WireJson.Default.SwarmSpecDto);
@@ -55,7 +57,7 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
             SecretReaders = [.. services[true].Select(service => service.Name)],
             PluginServices =
             [
-                .. plugins.Where(one => one.Spec.TaskTemplate?.ContainerSpec is null).Select(one => one.Spec.Name!),
+                .. plugins.Where(x => x.Spec.TaskTemplate?.ContainerSpec is null).Select(x => x.Spec.Name!),
             ],
             Networks = networks,
             Nodes = await _api.ListNodesAsync(null, ct),
@@ -75,13 +77,11 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
     public async Task<JsonObject> ReadSpecAsync(string id, CancellationToken ct) =>
         (await GetAsync("services", id, ct))["Spec"]!.AsObject();
 
-    /// <summary>Keeps the stored registry credentials. Swarm itself changes versions too, so conflicts are retried.
-    /// </summary>
+    /// <summary>Keeps the stored registry credentials. Retries version conflicts, which Swarm causes too.</summary>
     public Task ChangeServiceAsync(string id, Func<JsonObject, JsonObject> change, CancellationToken ct) =>
         ChangeAsync("services", id, change, ct);
 
-    /// <summary>Pauses these nodes, and then resumes the others that were paused here. The label tells them apart.
-    /// </summary>
+    /// <summary>Pauses and labels these nodes, then resumes the other nodes that have the label.</summary>
     public async Task PauseOnlyAsync(IReadOnlyCollection<string> ids, CancellationToken ct)
     {
         var nodes = await CallAsync(() => _api.ListNodesAsync(null, ct));
@@ -106,7 +106,7 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
     public Task<string> CreateReaderAsync(ServiceSpecDto spec, CancellationToken ct) =>
         CallAsync(async () => (await _api.CreateServiceAsync(spec, null, ct)).Id);
 
-    /// <summary>The only thing that an import removes from the old swarm.</summary>
+    /// <summary>Readers are the only objects that an import removes from the old swarm.</summary>
     public Task RemoveReadersAsync(CancellationToken ct) => CallAsync(async () =>
     {
         var filter = FilterSyntax.ToJson([new("label", ReaderLabel)]);
@@ -167,7 +167,7 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
             }
             catch (CliException)
             {
-                // Read again.
+                // Version conflict: retry with the current spec.
             }
         }
     }

@@ -7,15 +7,15 @@ namespace Orchestrator.Client.Commands.Imports;
 internal static class PlanText
 {
     public static void Write(
-        TextWriter output, ImportScene scene, ObjectPlan objects, IReadOnlyList<CutoverPlan> plans,
+        TextWriter output, ImportState state, ObjectPlan objects, IReadOnlyList<CutoverPlan> plans,
         IEnumerable<string> units)
     {
         Section(output, "Nodes, networks, configs and secrets", objects.Findings,
         [
             .. objects.Labels.Select(step =>
-                $"+ labels of node {NameSearch.NameOf(step.Node)}: {ShownWords.Labels(step.Added)}"),
+                $"+ labels of node {NameSearch.NameOf(step.Node)}: {TextFormat.Labels(step.Added)}"),
             .. objects.Networks.Select(network => $"+ network {network.Name}" + (network.Ipam?.Config is { } pools
-                ? $": {ImportScene.Join(pools.Select(pool => pool.Subnet ?? ""))}" : "")),
+                ? $": {ImportState.Join(pools.Select(pool => pool.Subnet ?? ""))}" : "")),
             .. objects.Configs.Select(config => $"+ config {config.Name}"),
             .. objects.Secrets.Select(secret => $"+ secret {secret.Spec.Name}: its data must be supplied"),
         ]);
@@ -23,16 +23,16 @@ internal static class PlanText
             Section(output, $"Cutover of {plan.Title}{State(plan)}", plan.Findings,
             [
                 .. plan.Services.Select(move => $"+ service {move.Old.Name}: "
-                    + ShownWords.Image(move.Spec.TaskTemplate?.ContainerSpec?.Image, inFull: false) + ", "
+                    + TextFormat.Image(move.Spec.TaskTemplate?.ContainerSpec?.Image, inFull: false) + ", "
                     + (move.Old.Replicas is { } replicas ? DecisionText.Count(replicas, "replica") : "global")),
                 .. plan.Bindings.Select(volume => $"+ volume {volume.Name}: bound to node {volume.Host}"),
             ]);
-        Section(output, "Already in swarmnet", [], [.. units.Where(scene.IsMoved)]);
-        var general = CutoverPlan.General(scene).ToList();
+        Section(output, "Already in swarmnet", [], [.. units.Where(state.IsMoved)]);
+        var general = CutoverPlan.General(state).ToList();
         Section(output, "General", general, []);
         var all = plans.SelectMany(plan => plan.Findings).Concat(objects.Findings).Concat(general).ToList();
-        output.WriteLine($"Nothing was changed. Blocked: {all.Count(one => one.Blocks)}. "
-            + $"Warnings to accept: {all.Count(one => one.Risk is not null)}.");
+        output.WriteLine($"Nothing was changed. Blocked: {all.Count(item => item.Blocks)}. "
+            + $"Warnings to accept: {all.Count(item => item.Risk is not null)}.");
     }
 
     private static string State(CutoverPlan plan) =>
@@ -44,7 +44,7 @@ internal static class PlanText
         if (lines.Count + findings.Count == 0)
             return;
         output.WriteLine(title);
-        var worstLast = findings.OrderBy(one => (one.Blocks, one.Risk is not null)).Select(one => one.ToString());
+        var worstLast = findings.OrderBy(item => (item.Blocks, item.Risk is not null)).Select(item => item.ToString());
         foreach (var line in lines.Concat(worstLast))
             output.WriteLine($"  {line}");
         output.WriteLine();

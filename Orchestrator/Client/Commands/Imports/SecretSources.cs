@@ -25,7 +25,7 @@ internal sealed class SecretSources(ImportRun import)
 
     private Invocation Run => import.Run;
 
-    /// <summary>The files for any of the old swarm's secrets, byte for byte.</summary>
+    /// <summary>Reads the files that the flags name, byte for byte, keyed by secret name.</summary>
     public Dictionary<string, byte[]> ReadFiles(OldSwarm old)
     {
         var names = old.Secrets.Select(secret => secret.Spec.Name!).ToList();
@@ -39,8 +39,8 @@ internal sealed class SecretSources(ImportRun import)
                 ? throw CliException.Usage($"{FileFlag} takes NAME=FILE")
                 : names.Contains(parts[0]) ? path
                 : throw CliException.Usage($"{FileFlag} {parts[0]}: the old swarm has no such secret");
-        return paths.ToDictionary(one => one.Key, one => CredentialFile.Read(
-            Run.Context, one.Value, $"the file for secret {one.Key}",
+        return paths.ToDictionary(item => item.Key, item => CredentialFile.Read(
+            Run.Context, item.Value, $"the file for secret {item.Key}",
             data => data.Length is > 0 and < TaskFileSpecDto.SecretBytes ? data : throw new FormatException(
                 $"a secret has at least 1 byte and less than {TaskFileSpecDto.SecretBytes}")));
     }
@@ -86,7 +86,7 @@ internal sealed class SecretSources(ImportRun import)
         TaskDto? task = null;
         await import.WaitAsync("the task that reads the secrets", async token =>
         {
-            task = (await import.Old.ReadTasksAsync(token)).Tasks.FirstOrDefault(one => one.ServiceId == service);
+            task = (await import.Old.ReadTasksAsync(token)).Tasks.FirstOrDefault(item => item.ServiceId == service);
             return task?.Status.State switch
             {
                 "running" => [],

@@ -9,7 +9,9 @@ using Orchestrator.Client.Specs;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Carries out a <see cref="CutoverPlan"/>. Each step is complete for all services before the next one.
+/// <summary>
+/// Carries out a <see cref="CutoverPlan"/>. Each step is complete for all services before the next one. A claim marks
+/// this command as the only one that may change a Swarm service.
 /// </summary>
 internal sealed class StackCutover(ImportRun import, NewCluster cluster, CutoverPlan plan)
 {
@@ -52,16 +54,16 @@ internal sealed class StackCutover(ImportRun import, NewCluster cluster, Cutover
             await import.Old.RequireClaimsAsync(plan.Services.Select(move => move.Old), token);
             // Tasks first: a container cannot start after its task has ended.
             var old = await import.Old.ReadTasksAsync(token);
-            return plan.OldLeftovers(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(one => one.Text);
+            return plan.OldLeftovers(old, (await Run.Api.ReadClusterTasksAsync(token)).Engines).Select(x => x.Text);
         }, ct);
-        // Only such a service's rollback pauses nodes. The rollback of another stack may need its pauses now.
+        // Only the rollback of a service with per-slot data pauses nodes. Another stack may still need its pauses.
         if (plan.Services.Exists(move => TaskStorage.Of(move.Old, cluster).Any(storage => storage.IsPerSlot)))
             await import.Old.PauseOnlyAsync([], ct);
     }
 
     /// <summary>
-    /// A rollback claims the service first, and lists swarmnet's services second. So either it finds this one, or the
-    /// second check here fails.
+    /// Checks the claim before and after creating the service. A rollback takes the claim before it lists swarmnet's
+    /// services, so either it finds the new service, or the second check fails.
     /// </summary>
     private async Task CreateAsync(ServiceMove move, string? credentials, CancellationToken ct)
     {

@@ -25,17 +25,17 @@ internal static class ApplyCommand
             run, new InputFiles(run.Context, run.List(KubectlFlags.Files)), run.IsOn(KubectlFlags.Recursive));
         var targets = await TargetNamespaces.ReadAsync(run, ct);
         var groups = AppliedNamespace.Group(run, targets.Current, manifests);
-        var spaces = new List<AppliedNamespace>();
+        var namespaces = new List<AppliedNamespace>();
         foreach (var given in groups)
-            spaces.Add(await AppliedNamespace.PreviewApplyAsync(run, targets, given.Key, [.. given], ct));
-        AppliedNamespace.RefuseSharedVolumes(spaces, manifests);
-        await AppliedNamespace.DeployAsync(spaces, dryRun is not null, ct);
+            namespaces.Add(await AppliedNamespace.PreviewApplyAsync(run, targets, given.Key, [.. given], ct));
+        AppliedNamespace.RefuseSharedVolumes(namespaces, manifests);
+        await AppliedNamespace.DeployAsync(namespaces, dryRun is not null, ct);
         foreach (var manifest in manifests)
         {
             var name = KubeName.Of(manifest);
             var outcome = AppliedNamespace.IsSkippedHook(manifest)
                 ? "skipped (Helm hook)"
-                : spaces.First(one => groups[one.Step.Name].Contains(manifest)).OutcomeOf(name);
+                : namespaces.First(ns => groups[ns.Step.Name].Contains(manifest)).OutcomeOf(name);
             run.Out.WriteLine($"{name} {outcome}{dryRun}");
         }
         return ExitCode.Ok;

@@ -5,16 +5,16 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary><c>helm template</c> cannot look up a generated password, so it generates another. Pure.</summary>
+/// <summary>Warns of replaced chart secrets: <c>helm template</c> generates new passwords on every run. Pure.</summary>
 internal static class ChartPasswords
 {
-    /// <summary>One for each replaced secret of a chart that a service with persistent data uses.</summary>
+    /// <summary>One warning for each replaced secret of a chart that a service with persistent data uses.</summary>
     public static IEnumerable<ComposeProblem> Warnings(NamespacePlan space, StackSteps steps) =>
         from step in steps.Secrets
         where step.Kind == FileStepKind.Replace && IsFromChart(step.Wanted!.Labels!)
         join file in space.Stack.Secrets on step.Name equals file.Name
         let user = space.Stack.Services.FirstOrDefault(
-            one => HasData(one.Spec) && one.Spec.SecretNames().Contains(file.Name))
+            service => HasData(service.Spec) && service.Spec.SecretNames().Contains(file.Name))
         where user is not null
         select new ComposeProblem(file.Place, $"secret {file.Name} gets a new value, but the data of {user.Spec.Name} "
             + "may need the old one. If the chart generates it at random, set it in the chart's values. To restore "

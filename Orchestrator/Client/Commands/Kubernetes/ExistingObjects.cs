@@ -9,10 +9,10 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <summary>Finds the objects of a namespace that manifests can refer to. Pure.</summary>
 internal static class ExistingObjects
 {
-    /// <param name="stack">its own objects are left out, because only its files define them</param>
+    /// <param name="stack">the stack being deployed; its objects are omitted, because its files define them</param>
     public static ImmutableArray<ExistingObject> In(string space, StackState state, string stack)
     {
-        var applied = StoredObject.In(state).Where(_ => stack != StackNames.Applied).ToDictionary(one => one.Origin);
+        var applied = StoredObject.In(state).Where(_ => stack != StackNames.Applied).ToDictionary(obj => obj.Origin);
         return
         [
             .. OfFiles(KeyFiles.Secret, state.Secrets), .. OfFiles(KeyFiles.ConfigMap, state.Configs),
@@ -59,8 +59,7 @@ internal static class ExistingObjects
         }
     }
 
-    /// <summary>None beside a PersistentVolume, with which a claim may stand for other data than its named volume.
-    /// </summary>
+    /// <summary>Empty if a PersistentVolume is applied: a claim's data may then differ from its named volume.</summary>
     private static IEnumerable<ExistingObject> Claims(string space, IEnumerable<string> origins)
     {
         var names = origins.Select(origin => origin.Split('/')).ToLookup(parts => parts[0], parts => parts[^1]);

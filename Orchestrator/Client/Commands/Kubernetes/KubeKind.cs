@@ -63,7 +63,7 @@ internal sealed record KubeKind(string Name, string Group, string? Short = null)
     public static KubeKind Of(Manifest manifest) => Named(manifest.Kind)
         ?? new(manifest.Kind, manifest.ApiVersion.Split('/') is [var group, _] ? group : "");
 
-    /// <param name="word">singular, plural or short, in any case, and perhaps with its group</param>
+    /// <param name="word">the singular, plural or short name, case-insensitive, optionally with its group</param>
     public static KubeKind Parse(string word)
     {
         var parts = word.ToLowerInvariant().Split('.', 2);

@@ -9,7 +9,7 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <summary>Reads the objects of a namespace, with a fixed number of requests and one per autoscaler.</summary>
 internal static class KubeListing
 {
-    private static readonly KeyValuePair<string, string>[] Wanted =
+    private static readonly KeyValuePair<string, string>[] ActiveFilters =
         [new("desired-state", "ready"), new("desired-state", "running"), new("desired-state", "complete")];
 
     /// <returns>in the order of the kinds, and then by name</returns>
@@ -18,29 +18,29 @@ internal static class KubeListing
     {
         var services = await run.Api.ListServicesAsync(null, withStatus: true, ct);
         var workloads = services.Select(service => new KubeWorkload(service)).ToList();
-        var listed = workloads.FindAll(one => one.Name.Kind != KubeKind.Pod && kinds.Contains(one.Name.Kind));
+        var listed = workloads.FindAll(item => item.Name.Kind != KubeKind.Pod && kinds.Contains(item.Name.Kind));
         var hasPods = kinds.Contains(KubeKind.Pod) && workloads.Count > 0;
         IReadOnlyList<TaskDto> all =
-            hasPods || listed.Count > 0 ? await run.Api.ListTasksAsync(hasPods ? [] : Wanted, ct) : [];
+            hasPods || listed.Count > 0 ? await run.Api.ListTasksAsync(hasPods ? [] : ActiveFilters, ct) : [];
         var tasks = all.ToLookup(task => task.ServiceId);
         var rows = new List<KubeRow>();
         if (listed.Count > 0)
         {
-            var upToDate = (await run.Api.ListTasksAsync([new("_up-to-date", "true"), .. Wanted], ct))
+            var upToDate = (await run.Api.ListTasksAsync([new("_up-to-date", "true"), .. ActiveFilters], ct))
                 .Select(task => task.Id).ToHashSet(StringComparer.Ordinal);
             upToDate.ExceptWith((await PodDeletion.PendingAsync(run, listed, ct)).Select(task => task.Id));
-            rows.AddRange(listed.Select(one => WorkloadRows.Of(one, tasks[one.Service.Id], upToDate, run.Now)));
+            rows.AddRange(listed.Select(item => WorkloadRows.Of(item, tasks[item.Service.Id], upToDate, run.Now)));
         }
         if (hasPods)
         {
             var hosts = (await run.Api.ListNodesAsync(null, ct))
                 .ToDictionary(node => node.Id, node => node.Description.Hostname ?? node.Id, StringComparer.Ordinal);
-            rows.AddRange(workloads.SelectMany(one => PodRows.Of(one, tasks[one.Service.Id], hosts)));
+            rows.AddRange(workloads.SelectMany(item => PodRows.Of(item, tasks[item.Service.Id], hosts)));
         }
         if (kinds.Contains(KubeKind.Autoscaler))
-            foreach (var one in workloads.Where(one => AutoscaledService.PolicyOf(one.Service.Spec) is not null))
-                if ((await run.Api.ExplainServiceAsync(one.Service.Id, ct)).Autoscaling is { } scaling)
-                    rows.Add(AutoscalerRows.Of(one, scaling));
+            foreach (var item in workloads.Where(item => AutoscaledService.PolicyOf(item.Service.Spec) is not null))
+                if ((await run.Api.ExplainServiceAsync(item.Service.Id, ct)).Autoscaling is { } scaling)
+                    rows.Add(AutoscalerRows.Of(item, scaling));
         if (kinds.Contains(KubeKind.Service))
             rows.AddRange(KubeServiceRows.Of(await StackState.AnyNamesAsync(run, null, ct), services));
         return

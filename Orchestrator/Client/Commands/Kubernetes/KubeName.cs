@@ -15,7 +15,7 @@ internal sealed record KubeName(KubeKind Kind, string Name)
         origin?.Split('/', 2) is [var kind, var name] && KubeKind.Named(kind) is { } known ? new(known, name) : null;
 
     /// <summary><c>KIND[,KIND...] NAME...</c> or <c>KIND/NAME...</c></summary>
-    /// <returns>nothing if the arguments only name kinds</returns>
+    /// <returns>empty if the arguments only name kinds</returns>
     public static IReadOnlyList<KubeName> Parse(IReadOnlyList<string> arguments)
     {
         if (arguments is [var kinds, ..] && !arguments.Any(word => word.Contains('/', StringComparison.Ordinal)))

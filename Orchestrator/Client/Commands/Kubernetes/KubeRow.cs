@@ -11,7 +11,7 @@ internal sealed record KubeRow(KubeName Name, string Id, DateTimeOffset CreatedA
     /// <summary>Another name by which it is found.</summary>
     public string? Alias { get; init; }
 
-    /// <summary>Of a pod that is shown under another name.</summary>
+    /// <summary>The task's name, if the pod is shown under another name.</summary>
     public string? TaskName { get; init; }
 
     public string Namespace { get; init; } = "";
@@ -28,7 +28,7 @@ internal sealed record KubeRow(KubeName Name, string Id, DateTimeOffset CreatedA
 
     public JsonObject Status { get; init; } = [];
 
-    /// <summary>Why it does not work; null if nothing is wrong.</summary>
+    /// <summary>The object's current error; null if there is none.</summary>
     public string? Problem { get; init; }
 
     public static string List(IEnumerable<string?> items) =>

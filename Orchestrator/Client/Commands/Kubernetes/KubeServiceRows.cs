@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>Service names, and services that are not from manifests, as Kubernetes Services. Pure.</summary>
+/// <summary>Shows service names (DNS names with port maps) and native services as Kubernetes Services. Pure.</summary>
 internal static class KubeServiceRows
 {
     public static IEnumerable<KubeRow> Of(IReadOnlyList<ServiceNameDto> names, IReadOnlyList<ServiceDto> services) =>
@@ -24,7 +24,7 @@ internal static class KubeServiceRows
             orderby SlotTargets.IsSlotPort(port.Name) descending
             select port).ToList();
         var ports = spec.Ports!.Select(port => new KubePort(port.Port, port.TargetPort, port.Protocol!, published
-            .Find(one => one.TargetPort == port.TargetPort && one.Protocol == port.Protocol)?.PublishedPort ?? 0));
+            .Find(item => item.TargetPort == port.TargetPort && item.Protocol == port.Protocol)?.PublishedPort ?? 0));
         var shown = new KubeName(KubeKind.Service, KubeWorkload.ShownName(spec.Name, spec.Labels));
         var row = new KubeRow(shown, name.Id, name.CreatedAt)
         {
@@ -36,7 +36,7 @@ internal static class KubeServiceRows
         return With(row, address, [.. ports], spec.ExternalName);
     }
 
-    /// <summary>Such a service has a name and an address of its own.</summary>
+    /// <summary>For a service that is not from a manifest, and so has its own DNS name and address.</summary>
     private static KubeRow OfService(ServiceDto service)
     {
         var row = new KubeRow(new KubeName(KubeKind.Service, service.Spec.Name ?? ""), service.Id, service.CreatedAt)
@@ -75,6 +75,6 @@ internal static class KubeServiceRows
         };
     }
 
-    /// <param name="Node">published on every node; 0 if it is not</param>
+    /// <param name="Node">the node port; 0 if the port is not published</param>
     private readonly record struct KubePort(uint Port, uint Target, string Protocol, uint Node);
 }

@@ -3,8 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Kubernetes;
 
-/// <summary>A service as a Kubernetes workload. One that is not from a manifest gets the kind of its mode. Pure.
-/// </summary>
+/// <summary>A service as a Kubernetes workload. Without a manifest, its mode determines the kind. Pure.</summary>
 internal sealed record KubeWorkload(ServiceDto Service)
 {
     public KubeName Name { get; } = new(KindOf(Service.Spec), ShownName(Service.Spec.Name, Service.Spec.Labels));
@@ -12,8 +11,7 @@ internal sealed record KubeWorkload(ServiceDto Service)
     /// <summary>The name in the manifest, which several stacks may share.</summary>
     public string? Alias => AliasOf(Service.Spec.Labels);
 
-    /// <summary>An applied object has the name of its manifest. Others have their name in the cluster, which is unique.
-    /// </summary>
+    /// <summary>The manifest's name for an applied object; otherwise the unique name in the cluster.</summary>
     public static string ShownName(string? name, IReadOnlyDictionary<string, string>? labels) =>
         (StackNames.Of(labels) == StackNames.Applied ? AliasOf(labels) : null) ?? name ?? "";
 
@@ -21,18 +19,18 @@ internal sealed record KubeWorkload(ServiceDto Service)
         KubeName.OfOrigin(StackNames.OriginOf(labels))?.Name;
 
     public static KubeWorkload Find(IReadOnlyList<ServiceDto> services, KubeName wanted) => Find(
-        services.Select(service => new KubeWorkload(service)).Where(one => one.Name.Kind == wanted.Kind), wanted,
-        one => one.Name.Name, one => one.Alias) ?? throw wanted.NotFound(
+        services.Select(service => new KubeWorkload(service)).Where(item => item.Name.Kind == wanted.Kind), wanted,
+        item => item.Name.Name, item => item.Alias) ?? throw wanted.NotFound(
         Suggestions.DidYouMean(wanted.Name, services.Select(service => new KubeWorkload(service).Name.Name)
             .Where(name => name != wanted.Name)) ?? "List the workloads: swarmnet get all");
 
-    /// <summary>By name, or else by alias.</summary>
-    /// <exception cref="CliException">several have the alias</exception>
+    /// <summary>Finds an object by name, or else by alias.</summary>
+    /// <exception cref="CliException">several objects have the alias</exception>
     public static T? Find<T>(IEnumerable<T> objects, KubeName wanted, Func<T, string> name, Func<T, string?> alias)
         where T : class
     {
         var all = objects.ToList();
-        return all.Find(one => name(one) == wanted.Name) ?? all.FindAll(one => alias(one) == wanted.Name) switch
+        return all.Find(item => name(item) == wanted.Name) ?? all.FindAll(item => alias(item) == wanted.Name) switch
         {
             [] => null,
             [var only] => only,

@@ -23,7 +23,7 @@ internal static class KubectlFlags
         ];
     }
 
-    /// <returns>what kubectl appends to each line of a dry run; null if the changes are to be made</returns>
+    /// <returns>the suffix that kubectl appends to each line of a dry run; null if this is not a dry run</returns>
     public static string? DryRunSuffix(Invocation run) =>
         run.Choice(DryRun, "client", "server", "none", "true", "false") switch
         {

@@ -22,7 +22,7 @@ internal static class PodDeletion
     /// <summary>The pods that keep an old template until they are deleted. It may list other workloads' too.</summary>
     public static async Task<IReadOnlyList<TaskDto>> PendingAsync(
         Invocation run, IEnumerable<KubeWorkload> workloads, CancellationToken ct) =>
-        workloads.Any(one => one.Service.Spec.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
+        workloads.Any(workload => workload.Service.Spec.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
             ? await run.Api.ListTasksAsync([new("_awaits-deletion", "true")], ct)
             : [];
 }

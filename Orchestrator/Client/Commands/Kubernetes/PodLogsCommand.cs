@@ -21,7 +21,7 @@ internal static class PodLogsCommand
 
     private static Option AsKubectl(Option flag)
     {
-        flag.Aliases.Remove("-n"); // the namespace
+        flag.Aliases.Remove("-n"); // in kubectl, -n selects the namespace
         if (flag is Option<bool> { Name: "--raw" } raw)
         {
             raw.DefaultValueFactory = _ => true;
@@ -36,10 +36,10 @@ internal static class PodLogsCommand
         var isQualified = run.Arguments[0].Contains('/', StringComparison.Ordinal);
         var name = isQualified ? KubeName.Parse(run.Arguments)[0] : new KubeName(KubeKind.Pod, run.Arguments[0]);
         var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
-        var whole = name.Kind != KubeKind.Pod ? KubeWorkload.Find(services, name).Service
+        var workload = name.Kind != KubeKind.Pod ? KubeWorkload.Find(services, name).Service
             : services.FirstOrDefault(service => service.Spec.Name == name.Name);
-        if (whole is not null)
-            return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, whole.Id), lines, [whole], ct);
+        if (workload is not null)
+            return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, workload.Id), lines, [workload], ct);
         var pod = KubeListing.Find(await KubeListing.ReadAsync(run, [KubeKind.Pod], ct), name)
             ?? throw name.NotFound("List the pods: swarmnet get pods");
         var task = await run.Api.GetTaskAsync(pod.Id, ct);
@@ -47,7 +47,7 @@ internal static class PodLogsCommand
         // In a crash loop, the pod is a replacement that has not started. The output is that of its predecessors.
         if (task is { DesiredState: "ready", Labels: { } labels } && labels.ContainsKey(LabelNames.RestartReplaces))
             return await LogView.ShowAsync(run, new LogTarget(LogScope.Service, owner.Id),
-                lines with { Task = ShownWords.Slot(task) ?? task.NodeId }, [owner], ct);
+                lines with { Task = TextFormat.Slot(task) ?? task.NodeId }, [owner], ct);
         return await LogView.ShowAsync(run, new LogTarget(LogScope.Task, pod.Id), lines, [owner], ct);
     }
 }

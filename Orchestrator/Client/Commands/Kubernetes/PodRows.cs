@@ -19,8 +19,8 @@ internal static class PodRows
     /// <summary>The containers' names and images, as in a pod's spec.</summary>
     public static IEnumerable<(string Name, string Image)> ContainersOf(ServiceSpecDto service, TaskSpecDto? task) =>
         (task?.Pod?.Containers ?? []).Where(item => item.Kind == PodContainerDto.Sidecar)
-            .Select(item => (item.Name ?? "", ShownWords.Image(item.ContainerSpec?.Image, inFull: false)))
-            .Prepend((PodOptions.MainName.Read(service.Labels), ShownWords.Image(task?.ContainerSpec?.Image, false)));
+            .Select(item => (item.Name ?? "", TextFormat.Image(item.ContainerSpec?.Image, inFull: false)))
+            .Prepend((PodOptions.MainName.Read(service.Labels), TextFormat.Image(task?.ContainerSpec?.Image, false)));
 
     public static JsonArray ToJson(IEnumerable<(string Name, string Image)> containers) =>
         new([.. containers.Select(item => new JsonObject { ["name"] = item.Name, ["image"] = item.Image })]);
@@ -34,7 +34,7 @@ internal static class PodRows
     public static IEnumerable<KubeRow> Of(
         KubeWorkload workload, IEnumerable<TaskDto> tasks, IReadOnlyDictionary<string, string> hosts)
     {
-        foreach (var slot in tasks.GroupBy(task => ShownWords.Slot(task) ?? task.NodeId ?? ""))
+        foreach (var slot in tasks.GroupBy(task => TextFormat.Slot(task) ?? task.NodeId ?? ""))
         {
             var ordered = slot.OrderByDescending(IsWanted).ThenByDescending(task => task.CreatedAt).ToList();
             var shown = ordered.Where(task => !HasEnded(task) || (task == ordered[0] && IsResult(task)));

@@ -63,8 +63,8 @@ internal static class RolloutCommands
             throw CliException.Usage($"{other.Plural} have no rollouts: use a deployment, statefulset or daemonset");
         var services = await run.Api.ListServicesAsync(null, withStatus: false, ct);
         var workloads = (names.Count > 0 ? names.Select(name => KubeWorkload.Find(services, name)).Distinct()
-            : services.Select(service => new KubeWorkload(service)).Where(one => kinds.Contains(one.Name.Kind))
-                .OrderBy(one => one.Name.Name, StringComparer.Ordinal)).ToList();
+            : services.Select(service => new KubeWorkload(service)).Where(item => kinds.Contains(item.Name.Kind))
+                .OrderBy(item => item.Name.Name, StringComparer.Ordinal)).ToList();
         if (workloads.Count == 0)
             run.Error.WriteLine("No resources found");
         foreach (var workload in workloads)
@@ -97,7 +97,7 @@ internal static class RolloutCommands
         return ExitCode.Ok;
     }
 
-    /// <summary>An update, because the managers' rollback would also restore replicas, ports and domains.</summary>
+    /// <summary>Sends an update, because a rollback would also restore replicas, ports and domains.</summary>
     private static async Task<int> UndoAsync(Invocation run, KubeWorkload workload, CancellationToken ct)
     {
         var service = workload.Service;
@@ -133,7 +133,7 @@ internal static class RolloutCommands
                 $"Create it again, or choose another revision with {ToRevision}."), StringComparer.Ordinal);
     }
 
-    /// <summary>Looks past revisions that changed only the replicas, ports, domains or versions of files.</summary>
+    /// <summary>Skips revisions that changed only the replicas, ports, domains or versions of files.</summary>
     private static async Task<ServiceSpecDto?> PreviousAsync(Invocation run, ServiceDto service, CancellationToken ct)
     {
         if (service.PreviousSpec is { } previous && !HaveSamePods(previous, service.Spec))
@@ -171,7 +171,7 @@ internal static class RolloutCommands
         var spec = workload.Service.Spec;
         var image = spec.Container().Image;
         spec.Task().ForceUpdate++;
-        // People restart to get a tag's new image. A digest that the manifest gives stays.
+        // Users restart a workload to get a tag's new image. A digest from the manifest is kept.
         if (LabelsOf(spec).GetValueOrDefault(StackLabels.Image) is { } written && written == ImageChoice.Tagged(image)
             && written != image && !ImageFlags.MayBePreloaded(spec))
             await ImageChoice.PinAsync(run, spec, isNamed: false, auth: null, image, ct);

@@ -4,16 +4,15 @@ using Orchestrator.Client.Commands.Services;
 namespace Orchestrator.Client.Commands.Kubernetes;
 
 /// <summary>
-/// A three-way merge of service specs. What both translations have in common is never copied into the live spec: it
-/// comes from a stored object, which a user with fewer permissions may have written. Pure.
+/// A three-way merge of service specs. Values that both translations share are never copied into the live spec: they
+/// come from a stored object, which a user with fewer permissions may have written. Pure.
 /// </summary>
 internal static class SpecMerge
 {
     public static bool AreSame(ServiceSpecDto first, ServiceSpecDto second) =>
         JsonNode.DeepEquals(ServiceClient.ToJson(first), ServiceClient.ToJson(second));
 
-    /// <summary>The live spec, with what differs between <paramref name="before"/> and <paramref name="after"/>.
-    /// </summary>
+    /// <summary>Applies the differences between the two translations to the live spec.</summary>
     public static ServiceSpecDto Onto(ServiceSpecDto live, ServiceSpecDto before, ServiceSpecDto after) =>
         ServiceClient.SpecFrom(
             Merge("", ServiceClient.ToJson(live), ServiceClient.ToJson(before), ServiceClient.ToJson(after))!);
@@ -54,7 +53,7 @@ internal static class SpecMerge
         static IEnumerable<JsonNode> Items(JsonNode? list) => (list as JsonArray ?? []).OfType<JsonNode>();
     }
 
-    /// <returns>what identifies an item of the list; null if the list is replaced as a whole</returns>
+    /// <returns>a function that identifies an item of the list; null if the list is replaced as a whole</returns>
     private static Func<JsonNode, string>? KeyOf(string field) => field switch
     {
         nameof(PodDto.Containers) => item => $"{item["Name"]}",

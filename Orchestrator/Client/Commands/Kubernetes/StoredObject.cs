@@ -13,7 +13,7 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
 {
     private const int MaxReadableLength = 44;
 
-    /// <summary>Stands for the object in errors and warnings.</summary>
+    /// <summary>The pseudo file name of the object in errors and warnings.</summary>
     public ComposeFile Source => new($"applied:{Origin}", $"applied {Origin}", "");
 
     public static IReadOnlyList<StoredObject> In(StackState state) =>
@@ -24,7 +24,7 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
         select new StoredObject(origin, config),
     ];
 
-    /// <summary>The stack label makes <c>stack rm</c> forget the object with its services.</summary>
+    /// <summary>The stack label lets <c>stack rm</c> remove the config together with the services.</summary>
     public static TaskFileSpecDto RequestFor(Manifest manifest)
     {
         var origin = KubeName.Of(manifest).Origin;
@@ -50,7 +50,7 @@ internal sealed record StoredObject(string Origin, TaskFileDto Config)
             ? only
             : throw new ComposeException([new(new(Source, 0), $"config {Config.Spec.Name} has other objects", true)]);
 
-    /// <summary>The hash keeps apart names that are too long or have characters that a config's name cannot.</summary>
+    /// <summary>The hash distinguishes names that are truncated or have characters replaced.</summary>
     private static string NameOf(string origin)
     {
         var readable = origin.Take(MaxReadableLength)

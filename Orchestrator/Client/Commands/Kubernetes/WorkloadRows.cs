@@ -7,7 +7,6 @@ namespace Orchestrator.Client.Commands.Kubernetes;
 /// <summary>Services with the columns that kubectl has for their kind of workload. Pure.</summary>
 internal static class WorkloadRows
 {
-    /// <param name="tasks">of the workload</param>
     /// <param name="upToDate">ids of the tasks that run the present template</param>
     public static KubeRow Of(
         KubeWorkload workload, IEnumerable<TaskDto> tasks, IReadOnlySet<string> upToDate, DateTimeOffset now)
@@ -20,8 +19,8 @@ internal static class WorkloadRows
             Labels = service.Spec.Labels,
             WideCells =
             [
-                ("CONTAINERS", List(containers.Select(one => one.Name))),
-                ("IMAGES", List(containers.Select(one => one.Image))),
+                ("CONTAINERS", List(containers.Select(item => item.Name))),
+                ("IMAGES", List(containers.Select(item => item.Image))),
             ],
         };
         var wanted = tasks.Where(PodRows.IsWanted).ToList();
@@ -99,7 +98,7 @@ internal static class WorkloadRows
             [
                 ("SCHEDULE", List([schedule])), ("TIMEZONE", List([zone])),
                 ("SUSPEND", ServiceOptions.ScheduleSuspended.Read(service.Spec.Labels) ? "True" : "False"),
-                ("ACTIVE", Count(runs.Count(one => one.EndedAt is null))),
+                ("ACTIVE", Count(runs.Count(item => item.EndedAt is null))),
                 ("LAST SCHEDULE", runs is [.., var last] ? Age(now - last.StartedAt) : None),
             ],
             Spec = new() { ["schedule"] = schedule, ["timeZone"] = zone },

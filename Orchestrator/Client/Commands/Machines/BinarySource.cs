@@ -25,7 +25,7 @@ internal sealed class BinarySource
             MachineBinary.FlagName, "Executable to install, one for each architecture (default: this program)", "file"),
     ];
 
-    /// <param name="group">connected, so that only the archives for its hosts are downloaded</param>
+    /// <param name="group">must be connected; only the archives for its hosts' architectures are downloaded</param>
     public async Task<IReadOnlyList<MachineBinary>> LoadAsync(MachineGroup group, CancellationToken ct) =>
         _release is null ? _files : await _release.LoadAsync(group.Working.Select(host => host.Facts.Architecture), ct);
 }

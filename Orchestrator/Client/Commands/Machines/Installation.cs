@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>What a host needs in order to run a given executable as its service. Pure.</summary>
-/// <param name="Unit">the text to write; null if the unit stays</param>
+/// <summary>The steps that make a host run a given executable as its systemd service. Pure.</summary>
+/// <param name="Unit">the systemd unit to write; null if the unit is unchanged</param>
 internal sealed record Installation(MachineBinary Binary, bool Copies, string? Unit, bool Restarts)
 {
     private const long SpareBytes = 16 << 20;

@@ -4,14 +4,14 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>One host of a <c>machine</c> command: its connection, what was found there, and its failure.</summary>
+/// <summary>One host of a <c>machine</c> command: its SSH connection, its facts, and its failure.</summary>
 /// <param name="report">prints a line of progress</param>
 internal sealed class Machine(SshAddress address, CliContext context, Action<string> report) : IDisposable
 {
     private const string VersionPrefix = "Client: swarmnet ";
 
     /// <summary>Longer than the host script's limit, because a cancelled request would end the session.</summary>
-    private static readonly TimeSpan RequestLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
@@ -27,7 +27,7 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
 
     public MachineFacts Facts { get; private set; } = new("", default);
 
-    /// <summary>As the daemon responded before any change; null if it did not.</summary>
+    /// <summary>The daemon's info before any change; null if the daemon did not respond.</summary>
     public InfoDto? Info { get; private set; }
 
     /// <summary>The host belongs to a cluster, even if its daemon is locked or stopped.</summary>
@@ -44,15 +44,15 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
         Report("connecting");
         _shell = new MachineShell(context.StartSsh(address.ShellArguments), context.Clock);
         _handler = new MachineApiHandler(_shell);
-        _api = new ApiClient(ApiAddress.Through(address, _handler), context.Clock) { Timeout = RequestLimit };
+        _api = new ApiClient(ApiAddress.Through(address, _handler), context.Clock) { Timeout = RequestTimeout };
         await _shell.OpenAsync(ct);
     }
 
-    /// <param name="locks">keeps other commands away from the host until this one ends</param>
+    /// <param name="locks">locks the host against other commands until this one ends</param>
     public async Task InspectAsync(bool locks, CancellationToken ct)
     {
         await Shell.DefineAsync($"socket={MachineShell.Quote(address.SocketPath ?? "")}\n{MachineFiles.Script}", ct);
-        // Without systemd, the checks have a better message.
+        // Without systemd, skip the lock: the later checks report a clearer error.
         if (locks && !await Shell.DefineAsync("[ ! -d /run/systemd/system ] || lock", ct))
             throw new CliException(
                 ExitCode.Conflict, "another machine command is using this host, or the host is named twice");
@@ -94,7 +94,7 @@ internal sealed class Machine(SshAddress address, CliContext context, Action<str
     }
 
     /// <summary>Waits until <paramref name="problem"/> returns null. A failed request counts as a problem.</summary>
-    /// <param name="goal">completes "did not …"</param>
+    /// <param name="goal">printed after "the node did not"</param>
     public async Task WaitAsync(string goal, TimeSpan limit, Func<Task<string?>> problem, CancellationToken ct)
     {
         string? last = null;

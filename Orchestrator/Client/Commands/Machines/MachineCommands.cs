@@ -7,7 +7,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>The command group, its list, and how its commands find their cluster and hosts.</summary>
+/// <summary>The <c>machine</c> command group, <c>machine ls</c>, and the lookup of clusters and hosts.</summary>
 internal static class MachineCommands
 {
     private const string IgnoreCluster = "To use only the hosts that you name: swarmnet --context default machine …";
@@ -66,8 +66,8 @@ internal static class MachineCommands
             return null;
         try
         {
-            var own = (await run.Api.GetInfoAsync(ct)).Swarm;
-            return isImplicit && own is { ControlAvailable: false, LocalNodeState: not "locked" } ? null : run.Api;
+            var info = (await run.Api.GetInfoAsync(ct)).Swarm;
+            return isImplicit && info is { ControlAvailable: false, LocalNodeState: not "locked" } ? null : run.Api;
         }
         catch (CliException e) when (!isImplicit)
         {
@@ -97,7 +97,7 @@ internal static class MachineCommands
                 new("Name", "NAME", NameSearch.NameOf),
                 new("SSH", "SSH", node => records.Find(node.Id)?.Destination ?? ""),
                 new("Role", "ROLE", node => node.Spec.Role ?? ""),
-                new("Status", "STATUS", node => ShownWords.Capitalize(node.Status.State)),
+                new("Status", "STATUS", node => TextFormat.Capitalize(node.Status.State)),
                 new("Version", "VERSION", node => Label(node, LabelNames.Version) ?? ""),
                 new("Architecture", "ARCHITECTURE", node => node.Description.Platform.Architecture ?? ""),
                 new("Address", "ADDRESS", node => node.Status.Addr ?? ""),

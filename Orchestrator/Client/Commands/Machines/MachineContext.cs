@@ -3,7 +3,7 @@ using Orchestrator.Client.Contexts;
 
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>The <c>ssh://</c> context that <c>machine add</c> leaves for a cluster that had none.</summary>
+/// <summary>The <c>ssh://</c> context that <c>machine add</c> creates for a cluster that had none.</summary>
 internal sealed class MachineContext
 {
     private const string Grant = "give the account access to the daemon's socket, which amounts to root access";
@@ -50,7 +50,7 @@ internal sealed class MachineContext
             _manager.Report("warning: another account owns the daemon's socket, so the context may lack access to it");
         if (Exists)
             return;
-        using var held = await _store.LockAsync(ct);
+        using var storeLock = await _store.LockAsync(ct);
         _store.Write(_name, new ClusterContext { Hosts = [_manager.Address.ToString()] });
         if (_store.Current() == ContextStore.Default && !MachineCommands.HasLocalDaemon(_run))
         {

@@ -8,7 +8,7 @@ internal static class MachineFiles
 {
     private const string DefaultCommand = "ExecStart=/usr/local/bin/swarmnet ";
 
-    /// <summary>The settings of each version of the unit. Add a digest whenever they change.</summary>
+    /// <summary>Digests of the settings of each version of the unit. Add one whenever the settings change.</summary>
     private static readonly string[] KnownUnits =
     [
         "98a78df5826acffa51374b9925432a30c990b600e5c35ec2e4c8230964482faa",

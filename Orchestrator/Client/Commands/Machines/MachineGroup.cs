@@ -74,13 +74,13 @@ internal sealed class MachineGroup : IDisposable
     }
 
     /// <summary>Ends the command with the exit code of the first host that failed.</summary>
-    /// <param name="consequence">what the failure means for the other hosts</param>
+    /// <param name="consequence">describes the effect of the failure on the other hosts</param>
     public void ThrowIfFailed(string? consequence = null)
     {
         if (All.Except(Working).ToList() is [var first, ..] failed)
             throw new CliException(
                 first.Failure!.ExitCode,
-                $"{failed.Count} of {All.Count} hosts failed: {string.Join(", ", failed.Select(one => one.Name))}",
+                $"{failed.Count} of {All.Count} hosts failed: {string.Join(", ", failed.Select(host => host.Name))}",
                 null, consequence);
     }
 

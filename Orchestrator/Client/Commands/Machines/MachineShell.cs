@@ -28,12 +28,12 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     private const string Finish = $"printf '\\n{Marker}%s\\n' $?\n";
 
     /// <summary>Includes the time in which the user answers the prompts of ssh.</summary>
-    private static readonly TimeSpan LoginLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LoginTimeout = TimeSpan.FromMinutes(5);
 
     private static readonly TimeSpan CommandLimit = TimeSpan.FromMinutes(4);
     private static readonly TimeSpan TransferLimit = TimeSpan.FromMinutes(30);
 
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _mutex = new(1);
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _line = new();
     private readonly Decoder _decoder = Encoding.UTF8.GetDecoder();
@@ -43,10 +43,10 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     private int _count;
     private bool _isBroken;
 
-    /// <summary>Returns when ssh has logged in.</summary>
-    public Task OpenAsync(CancellationToken ct) => ExchangeAsync("connect", Finish, LoginLimit, ct);
+    /// <summary>Completes when ssh has logged in.</summary>
+    public Task OpenAsync(CancellationToken ct) => ExchangeAsync("connect", Finish, LoginTimeout, ct);
 
-    /// <param name="password">takes the number of refused attempts; called only when sudo asks</param>
+    /// <param name="password">takes the number of refused attempts; called only when sudo prompts</param>
     public async Task LoginAsync(Func<int, string> password, CancellationToken ct)
     {
         var reply = await ExchangeAsync("become root", Login, CommandLimit, ct);
@@ -58,22 +58,22 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
                     + "sudo is not installed", null, "Connect as root, or as an account that may use sudo.");
     }
 
-    /// <summary>Runs text in the session's shell itself, so that its definitions last.</summary>
+    /// <summary>Runs text in the session's shell and not in a subshell, so that its definitions persist.</summary>
     /// <returns>whether its last command succeeded</returns>
-    public Task<bool> DefineAsync(string text, CancellationToken ct) => InTurnAsync(
+    public Task<bool> DefineAsync(string text, CancellationToken ct) => WithLockAsync(
         async () => await ExchangeAsync("prepare the shell", $"{{ {text}\n}} </dev/null; {Finish}", CommandLimit, ct)
             == "0", ct);
 
-    /// <param name="action">completes "cannot …"</param>
+    /// <param name="action">printed after "cannot" in errors</param>
     /// <param name="words">a function of the host script and its arguments</param>
     /// <returns>standard output and standard error</returns>
     public Task<string> RunAsync(string action, string[] words, CancellationToken ct, TimeSpan? limit = null) =>
-        InTurnAsync(async () => Result(action, await ExchangeAsync(
+        WithLockAsync(async () => Result(action, await ExchangeAsync(
             action, $"(set -e; {Quote(words)}) </dev/null; {Finish}", limit ?? CommandLimit, ct)), ct);
 
     /// <summary>A failure ends the shell, which would otherwise run the rest of the data as commands.</summary>
     public Task SendAsync(string action, string[] words, ReadOnlyMemory<byte> input, CancellationToken ct) =>
-        InTurnAsync(async () =>
+        WithLockAsync(async () =>
         {
             await ExchangeAsync(
                 action, $"echo '{Marker}ready'; (set -e; {Quote(words)}); [ $? = 0 ] || exit 1; {Finish}",
@@ -92,7 +92,7 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
     public void Dispose()
     {
         connection.Dispose();
-        _turn.Dispose();
+        _mutex.Dispose();
     }
 
     private string Result(string action, string status) => status == "0"
@@ -101,16 +101,16 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
             ExitCode.Failed, $"cannot {action}",
             Excerpt(_output.ToString()) is { Length: > 0 } text ? text : $"exit code {Excerpt(status)}");
 
-    private async Task<T> InTurnAsync<T>(Func<Task<T>> work, CancellationToken ct)
+    private async Task<T> WithLockAsync<T>(Func<Task<T>> work, CancellationToken ct)
     {
-        await _turn.WaitAsync(ct);
+        await _mutex.WaitAsync(ct);
         try
         {
             return await work();
         }
         finally
         {
-            _turn.Release();
+            _mutex.Release();
         }
     }
 
@@ -155,7 +155,7 @@ internal sealed class MachineShell(Stream connection, TimeProvider clock) : IDis
         }
         catch (IOException)
         {
-            // The output says why the shell has ended, and reading it fails in the same way.
+            // The following read fails too, and its output shows why the shell ended.
         }
     }
 

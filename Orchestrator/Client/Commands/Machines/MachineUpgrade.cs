@@ -11,12 +11,12 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
 {
     private const string NothingChanged = "No host was upgraded. Fix the errors above, or name only the other hosts.";
 
-    /// <summary>For which a restarted node must stay healthy.</summary>
+    /// <summary>How long a restarted node must stay healthy.</summary>
     private static readonly TimeSpan Settle = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A stopped daemon's node stays ready for 15 s. If its version stays the same, only that time shows that a worker
-    /// has reconnected.
+    /// A stopped daemon's node is still reported as ready for 15 s. If the version is unchanged, only a longer wait
+    /// proves that a worker has reconnected.
     /// </summary>
     private static readonly TimeSpan SettleSameVersion = TimeSpan.FromSeconds(20);
 
@@ -153,11 +153,12 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         catch (CliException e) when (plan.Installation.Copies)
         {
             throw new CliException(e.ExitCode, e.Message, e.Where,
-                $"{e.Fix}\n{UpgradePlanner.HowToGoBack(plan, machine.Facts.BinaryPath)}".Trim());
+                $"{e.Fix}\n{UpgradePlanner.DowngradeHint(plan, machine.Facts.BinaryPath)}".Trim());
         }
     }
 
-    /// <returns>the version that runs</returns>
+    /// <summary>Waits until one systemd invocation of the daemon has stayed healthy for the settle time.</summary>
+    /// <returns>the running version</returns>
     private async Task<string> WaitHealthyAsync(
         Machine machine, InfoDto before, ApiClient? cluster, string? unlockKey, CancellationToken ct)
     {
@@ -169,7 +170,7 @@ internal sealed class MachineUpgrade(Invocation run, MachineGroup group, Machine
         await machine.WaitAsync("come back healthy", limit + settle, async () =>
         {
             var lastRun = healthyRun;
-            healthyRun = ""; // any problem starts the time again
+            healthyRun = ""; // any problem resets the timer
             var thisRun = (await machine.Shell.RunAsync("query systemd", ["invocation"], ct)).Trim();
             if (thisRun.Length == 0)
                 return "the service is not active";

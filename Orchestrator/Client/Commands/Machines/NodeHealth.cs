@@ -5,13 +5,13 @@ namespace Orchestrator.Client.Commands.Machines;
 
 internal static class NodeHealth
 {
-    /// <summary>From the list, because that is all that a daemon before version 0.3 can be asked for.</summary>
+    /// <summary>Searches the node list, because a daemon before version 0.3 supports only that request.</summary>
     public static async Task<NodeDto?> FindAsync(ApiClient cluster, string id, CancellationToken ct) =>
         (await cluster.ListNodesAsync(null, ct)).FirstOrDefault(node => node.Id == id);
 
-    /// <param name="node">as the managers see it</param>
-    /// <param name="own">as its daemon sees it</param>
-    /// <returns>null if the node is ready and, as a manager, votes</returns>
+    /// <param name="node">the managers' view</param>
+    /// <param name="own">the view of the node's daemon</param>
+    /// <returns>null if the node is ready and, if it is a manager, a Raft voter</returns>
     public static string? ProblemOf(NodeDto? node, SwarmInfoDto own) => node switch
     {
         _ when own.LocalNodeState != "active" => $"the daemon's state is {own.LocalNodeState}",

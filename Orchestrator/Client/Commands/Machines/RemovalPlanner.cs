@@ -1,7 +1,7 @@
 namespace Orchestrator.Client.Commands.Machines;
 
-/// <summary>What <c>machine rm</c> does with one host, in the order of <see cref="Describe"/>.</summary>
-/// <param name="Node">null if the cluster has already forgotten the host</param>
+/// <summary>The steps of <c>machine rm</c> for one host, in the order of <see cref="Describe"/>.</summary>
+/// <param name="Node">null if the node has already been removed from the cluster</param>
 /// <param name="Leaves">false if the host has already left</param>
 /// <param name="DeletesCluster">the host is the only node</param>
 internal sealed record RemovalPlan(NodeDto? Node, bool Leaves, bool DeletesCluster)
@@ -25,7 +25,7 @@ internal sealed record RemovalPlan(NodeDto? Node, bool Leaves, bool DeletesClust
 /// <summary>The decisions of <c>machine rm</c>. Pure.</summary>
 internal static class RemovalPlanner
 {
-    /// <summary>The first version that can be told to leave through ssh.</summary>
+    /// <summary>The first version that accepts a leave request through ssh.</summary>
     private static readonly Version OldestVersion = new(0, 3);
 
     /// <summary>The host's node. For a host that has left, that is its recorded node, if it is down.</summary>
@@ -62,8 +62,8 @@ internal static class RemovalPlanner
                 "Name that node's host as USER@HOST. If it is gone for good: swarmnet node rm --force " + other.Id);
     }
 
-    /// <param name="nodes">of the cluster, without those that this command removes earlier</param>
-    /// <param name="volumes">the names of those with a current copy on the node</param>
+    /// <param name="nodes">the cluster's nodes, without those that this command removes earlier</param>
+    /// <param name="volumes">the names of the volumes that have a current copy on the node</param>
     /// <exception cref="CliException">the removal would lose the quorum, the cluster or data</exception>
     public static RemovalPlan Plan(
         NodeDto node, bool isMember, IReadOnlyList<NodeDto> nodes, IEnumerable<string> volumes, bool force)
@@ -83,18 +83,18 @@ internal static class RemovalPlanner
                 "Bring the unreachable managers back, or remove them first: swarmnet node rm --force NODE");
         if (plan.Demotes && reachable == (managers.Count / 2) + 1)
             warnings.Add("afterwards, the failure of one more manager loses the quorum");
-        var held = string.Join(", ", volumes);
-        if (held.Length > 0 && !force)
-            throw Refusal($"{name} holds the data of these volumes: {held}",
+        var volumeNames = string.Join(", ", volumes);
+        if (volumeNames.Length > 0 && !force)
+            throw Refusal($"{name} holds the data of these volumes: {volumeNames}",
                 $"Move them first: swarmnet node drain --move-volumes {name}\n"
                 + "With --force, the data stays on the host, where the cluster cannot use it.");
-        if (held.Length > 0)
-            warnings.Add($"these volumes stay on the host, where the cluster cannot use them: {held}");
+        if (volumeNames.Length > 0)
+            warnings.Add($"these volumes stay on the host, where the cluster cannot use them: {volumeNames}");
         if (plan.Drains && !force && !nodes.Any(other =>
             other.Id != node.Id && other is { Status.State: "ready", Spec.Availability: "active" }))
             throw Refusal($"no other node can take the tasks of {name}", "Activate another node, or add --force.");
         return plan with { Warnings = warnings };
     }
 
-    private static CliException Refusal(string what, string fix) => new(ExitCode.Conflict, what, null, fix);
+    private static CliException Refusal(string message, string fix) => new(ExitCode.Conflict, message, null, fix);
 }

@@ -9,8 +9,8 @@ internal sealed record UpgradePlan(Installation Installation, NodeDto? Node)
     public bool IsManager => Node?.ManagerStatus is not null;
 
     /// <summary>
-    /// Workers go first and the leader last: a faulty binary shows where it costs least, going back stays possible
-    /// for longest, and one election is enough.
+    /// Workers first and the leader last: a faulty binary then does the least harm, a downgrade stays possible for
+    /// longest, and only one leader election is needed.
     /// </summary>
     public int Rank => Node?.ManagerStatus switch
     {
@@ -30,7 +30,7 @@ internal sealed record UpgradePlan(Installation Installation, NodeDto? Node)
 /// <summary>The decisions of <c>machine upgrade</c>. Pure.</summary>
 internal static class UpgradePlanner
 {
-    /// <param name="nodes">null if no manager can be asked</param>
+    /// <param name="nodes">null if no manager is available</param>
     /// <exception cref="CliException">all reasons why the host cannot be upgraded</exception>
     public static UpgradePlan Plan(
         MachineFacts facts, InfoDto? info, IReadOnlyList<NodeDto>? nodes, IReadOnlyList<MachineBinary> binaries)
@@ -48,7 +48,7 @@ internal static class UpgradePlanner
             { LocalNodeState: "locked" } => "The manager is locked. Run \"swarmnet unlock\" on it.",
             _ when nodes is null => "A manager must confirm the node's health. Name one too, or select a context.",
             _ when node is null => "The host is a node of another cluster. Upgrade each cluster separately.",
-            var own => NodeHealth.ProblemOf(node, own) is { } ill ? $"The node is not healthy: {ill}" : null,
+            var own => NodeHealth.ProblemOf(node, own) is { } reason ? $"The node is not healthy: {reason}" : null,
         };
         if (problem is not null)
             problems.Add(problem);
@@ -65,7 +65,7 @@ internal static class UpgradePlanner
                 $"Use a newer swarmnet on this computer, or name one with {MachineBinary.FlagName}.");
     }
 
-    /// <summary>One or two managers cannot keep a quorum through a restart, so they only must all be there.</summary>
+    /// <summary>One or two managers lose quorum in any restart, so they only have to be all reachable.</summary>
     /// <exception cref="CliException">the restart of a manager would lose the quorum</exception>
     public static void RequireQuorum(QuorumDto? quorum)
     {
@@ -76,8 +76,8 @@ internal static class UpgradePlanner
     }
 
     /// <param name="before">the daemon's own view before the restart</param>
-    /// <param name="version">of the new binary</param>
-    /// <returns>null if the node is back</returns>
+    /// <param name="version">the version of the new binary</param>
+    /// <returns>null if the node has recovered</returns>
     public static string? ProblemAfterRestart(
         UpgradePlan plan, SwarmInfoDto before, string version, SwarmInfoDto own, NodeDto? node)
     {
@@ -93,7 +93,7 @@ internal static class UpgradePlanner
         return own.Quorum is { } quorum && quorum.Reachable < before.Quorum?.Reachable ? QuorumLine.Of(quorum) : null;
     }
 
-    public static string HowToGoBack(UpgradePlan plan, string binaryPath) =>
+    public static string DowngradeHint(UpgradePlan plan, string binaryPath) =>
         $"To go back, run on the host: mv -f {binaryPath}.previous {binaryPath} && systemctl restart swarmnet"
         + (plan.IsManager
             ? "\nOnce all managers have run the new version, an older one may refuse the state; then restore a backup."

@@ -39,7 +39,7 @@ internal static class NetworkClient
         api.PostAsync(
             ApiQuery.With(
                 $"/swarmnet/v1/networks/{Uri.EscapeDataString(name)}/{action}",
-                [.. namespaces.Select(space => ("namespace", (string?)space))]),
+                [.. namespaces.Select(ns => ("namespace", (string?)ns))]),
             body: null, ct);
 
     public static Task<NetworkPruneResponseDto> PruneNetworksAsync(

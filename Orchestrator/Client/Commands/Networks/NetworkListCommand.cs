@@ -25,13 +25,13 @@ internal static class NetworkListCommand
         var networks = (await run.Api.ListNetworksAsync(FilterSyntax.ToJson(run.Filters()), ct))
             .OrderBy(network => network.Name, NaturalOrder.Instance).ToList();
         new ListView<NetworkDto>(Columns(inFull), DefaultColumns)
-            .Write(run, networks, network => ShownWords.Id(network.Id, inFull));
+            .Write(run, networks, network => TextFormat.Id(network.Id, inFull));
         return ExitCode.Ok;
     }
 
     private static Column<NetworkDto>[] Columns(bool inFull) =>
     [
-        new("ID", "NETWORK ID", network => ShownWords.Id(network.Id, inFull)),
+        new("ID", "NETWORK ID", network => TextFormat.Id(network.Id, inFull)),
         new("Name", "NAME", network => network.Name),
         new("Driver", "DRIVER", network => network.Driver),
         new("Scope", "SCOPE", network => network.Scope),
@@ -40,7 +40,7 @@ internal static class NetworkListCommand
         new("IPv6", "IPV6", network => YesOrNo(network.EnableIpv6)),
         new("Internal", "INTERNAL", network => YesOrNo(network.Internal)),
         new("Attachable", "ATTACHABLE", network => YesOrNo(network.Attachable)),
-        new("Labels", "LABELS", network => ShownWords.Labels(network.Labels)),
+        new("Labels", "LABELS", network => TextFormat.Labels(network.Labels)),
         new("CreatedAt", "CREATED AT", network =>
             network.Created.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
     ];

@@ -18,7 +18,7 @@ internal static class PrettyNetwork
             text.Line("Subnet", pool.Subnet);
             text.Line("Gateway", pool.Gateway, 1);
             text.Line("IP range", pool.IpRange, 1);
-            text.List("Reserved addresses", pool.AuxiliaryAddresses?.Select(one => $"{one.Value} ({one.Key})"), 1);
+            text.List("Reserved addresses", pool.AuxiliaryAddresses?.Select(pair => $"{pair.Value} ({pair.Key})"), 1);
         }
         text.Line("Internal", network.Internal ? "yes: outbound traffic is blocked" : null);
         text.Line("Attachable", network.Attachable ? "yes: standalone containers can attach" : null);

@@ -14,7 +14,8 @@ internal static class DrainWatcher
 
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Longer than the default deadline, which only tasks with a volume and a budget outlast.</summary>
+    /// <summary>Longer than the default deadline, which spares only tasks with a volume and a disruption budget.
+    /// </summary>
     private static readonly TimeSpan BlockedLimit = TimeSpan.FromSeconds(70);
 
     public static async Task<int> WaitAsync(Invocation run, string node, CancellationToken ct)
@@ -30,15 +31,15 @@ internal static class DrainWatcher
             if (current.Spec.Availability != NodeDrain.Availability)
                 throw new CliException(ExitCode.Failed, "the drain was cancelled: the availability of node "
                     + $"{NameSearch.NameOf(current)} is now {current.Spec.Availability}");
-            var left = await RemainingAsync(views, current, ct);
-            views = [.. left.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
-            var progress = left.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(left, ct);
+            var tasks = await RemainingAsync(views, current, ct);
+            views = [.. tasks.Select(task => task.View).Distinct()]; // a drained node gets no new tasks
+            var progress = tasks.Count == 0 ? "no tasks remain on the node" : await DescribeAsync(tasks, ct);
             if (progress != reported)
                 run.Error.WriteLine(reported = progress);
-            var blocked = Blocked(left);
-            if (blocked is null || left.Count < count)
+            var blocked = Blocked(tasks);
+            if (blocked is null || tasks.Count < count)
                 progressAt = poller.ObservedTime;
-            count = left.Count;
+            count = tasks.Count;
             var hasOwnDeadline = current.Spec.Labels?.ContainsKey(LabelNames.DrainDeadline) == true;
             if (!hasOwnDeadline && poller.ObservedTime - progressAt > BlockedLimit)
                 throw new CliException(
@@ -46,7 +47,7 @@ internal static class DrainWatcher
                     "The drain continues when the budget allows it.\n"
                     + $"To stop the task anyway: swarmnet node drain --deadline 0s {run.Arguments[0]}\n"
                     + $"To cancel: swarmnet node update --availability active {run.Arguments[0]}");
-            return left.Count == 0;
+            return tasks.Count == 0;
         }, ct);
         return ExitCode.Ok;
     }
@@ -55,16 +56,16 @@ internal static class DrainWatcher
     public static async Task<List<(NamespaceView View, TaskRow Row)>> RemainingAsync(
         IReadOnlyList<NamespaceView> views, NodeDto node, CancellationToken ct)
     {
-        List<(NamespaceView, TaskRow)> left = [];
+        List<(NamespaceView, TaskRow)> tasks = [];
         foreach (var view in views)
-            left.AddRange((await TaskListing.RowsAsync(view.Run, [new("node", node.Id)], named: true, ct))
+            tasks.AddRange((await TaskListing.RowsAsync(view.Run, [new("node", node.Id)], named: true, ct))
                 .Where(row => Remains(row.Task, node)).Select(row => (view, row)));
-        return left;
+        return tasks;
     }
 
-    /// <returns>null unless a task waits for its service's budget</returns>
-    public static string? Blocked(IEnumerable<(NamespaceView View, TaskRow Row)> left) => (
-        from task in left
+    /// <returns>null unless the service's disruption budget blocks the stop of a task</returns>
+    public static string? Blocked(IEnumerable<(NamespaceView View, TaskRow Row)> tasks) => (
+        from task in tasks
         let reason = task.Row.Task.Status.StopBlockedBy
         where reason is not null
         select $"task {task.View.Qualify(task.Row.Name)} keeps running, because {reason}").FirstOrDefault();
@@ -74,10 +75,10 @@ internal static class DrainWatcher
         !Ended.Contains(task.Status.State) && !(node.Status.State == "down" && Ended.Contains(task.DesiredState ?? ""));
 
     /// <summary>Lists the number of remaining tasks and, per service, why one of them still runs.</summary>
-    private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> left, CancellationToken ct)
+    private static async Task<string> DescribeAsync(List<(NamespaceView View, TaskRow Row)> tasks, CancellationToken ct)
     {
-        var lines = new List<string> { $"{DecisionText.Count(left.Count, "task")} remaining on the node" };
-        foreach (var (view, row) in left.Where(task => task.Row.Task.ServiceId is not null)
+        var lines = new List<string> { $"{DecisionText.Count(tasks.Count, "task")} remaining on the node" };
+        foreach (var (view, row) in tasks.Where(task => task.Row.Task.ServiceId is not null)
             .DistinctBy(task => task.Row.Task.ServiceId).Take(MaxListed))
         {
             // A stopping task may be the last of a removed service, which could then no longer be looked up.

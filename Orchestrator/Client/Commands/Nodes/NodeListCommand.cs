@@ -24,9 +24,9 @@ internal static class NodeListCommand
     {
         var quiet = run.IsOn("--quiet");
         var found = NodesAsync(run, ct);
-        var own = quiet ? Task.FromResult(new SwarmInfoDto()) : NameSearch.SwarmInfoAsync(run, ct);
+        var swarm = quiet ? Task.FromResult(new SwarmInfoDto()) : NameSearch.SwarmInfoAsync(run, ct);
         // If both requests fail, report the error of the node list, whichever fails first.
-        await Task.WhenAll(found, own).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(found, swarm).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var nodes = (await found).OrderBy(node => node.Description.Hostname, NaturalOrder.Instance).ToList();
         if (quiet)
         {
@@ -34,23 +34,23 @@ internal static class NodeListCommand
                 run.Out.WriteLine(node.Id);
             return ExitCode.Ok;
         }
-        Show(run, nodes, await own);
+        Show(run, nodes, await swarm);
         return ExitCode.Ok;
     }
 
-    private static void Show(Invocation run, IReadOnlyList<NodeDto> nodes, SwarmInfoDto own)
+    private static void Show(Invocation run, IReadOnlyList<NodeDto> nodes, SwarmInfoDto swarm)
     {
-        var rows = nodes.Select(node => new Row(node, node.Id == own.NodeId)).ToList();
+        var rows = nodes.Select(node => new Row(node, node.Id == swarm.NodeId)).ToList();
         var format = run.Text("--format");
-        var plain = format is null or "" or "table";
-        var marked = plain || format!.StartsWith("table ", StringComparison.Ordinal);
+        var isDefaultTable = format is null or "" or "table";
+        var marked = isDefaultTable || format!.StartsWith("table ", StringComparison.Ordinal);
         new ListView<Row>(Columns(marked), DefaultColumns).Write(run.Out, rows, format);
         run.Out.Flush();
-        if (plain)
+        if (isDefaultTable)
             foreach (var node in nodes.Where(node =>
                 node.Status is { State: "unknown" or "ready", Message.Length: > 0 }))
                 run.Error.WriteLine($"{node.Description.Hostname}: {node.Status.Message}");
-        if (plain && own.Quorum is { } quorum)
+        if (isDefaultTable && swarm.Quorum is { } quorum)
             run.Error.WriteLine(QuorumLine.Of(quorum));
     }
 
@@ -74,8 +74,8 @@ internal static class NodeListCommand
         new("ID", "ID", row => marked && row.Self ? row.Node.Id + " *" : row.Node.Id),
         new("Self", "SELF", row => row.Self ? "true" : "false"),
         new("Hostname", "HOSTNAME", row => row.Node.Description.Hostname ?? ""),
-        new("Status", "STATUS", row => ShownWords.Capitalize(row.Node.Status.State)),
-        new("Availability", "AVAILABILITY", row => ShownWords.Capitalize(row.Node.Spec.Availability)),
+        new("Status", "STATUS", row => TextFormat.Capitalize(row.Node.Status.State)),
+        new("Availability", "AVAILABILITY", row => TextFormat.Capitalize(row.Node.Spec.Availability)),
         new("ManagerStatus", "MANAGER STATUS", row => ManagerStatus(row.Node)),
         new("EngineVersion", "ENGINE VERSION", row => row.Node.Description.Engine.EngineVersion ?? ""),
         new("Address", "ADDRESS", row => row.Node.Status.Addr ?? ""),
@@ -87,6 +87,6 @@ internal static class NodeListCommand
     {
         null => "",
         { Leader: true } => "Leader",
-        var status => ShownWords.Capitalize(status.Reachability),
+        var status => TextFormat.Capitalize(status.Reachability),
     };
 }

@@ -11,8 +11,8 @@ namespace Orchestrator.Client.Commands.Nodes;
 /// </summary>
 internal sealed class NodeReplace(Invocation run)
 {
-    /// <summary>Groups of volumes. A namespace admits 16 restores at a time.</summary>
-    private const int GroupsAtOnce = 4;
+    /// <summary>The number of volume groups restored in parallel. A namespace allows 16 concurrent restores.</summary>
+    private const int BatchSize = 4;
 
     /// <summary>The plan lists the snapshots of every volume.</summary>
     private static readonly TimeSpan PlanTimeout = TimeSpan.FromMinutes(15);
@@ -46,7 +46,7 @@ internal sealed class NodeReplace(Invocation run)
             await run.Api.RemoveDeadNodeAsync(node.NodeId, ct);
         run.Error.WriteLine($"Node {node.Hostname} is removed from the cluster."
             + (node.Manager ? " It was a manager. To add another one: swarmnet node promote NODE" : ""));
-        foreach (var batch in restores.GroupBy(lost => (lost.View.Name, lost.Volume.Group)).Chunk(GroupsAtOnce))
+        foreach (var batch in restores.GroupBy(lost => (lost.View.Name, lost.Volume.Group)).Chunk(BatchSize))
             await RestoreAsync(node, batch.SelectMany(group => group), ct);
         _failed.AddRange(_volumes.Where(lost => lost.Volume is { Reason: not null, Needed: true }));
         if (_failed.Count > 0)

@@ -12,16 +12,16 @@ internal static class NodeVolumes
         if (await run.Api.CheckNodeRemovalAsync(run.Address, node, ct) is { } data)
             return data;
         // Managers before 0.5 only list their volumes.
-        List<string> held = [];
+        List<string> volumes = [];
         foreach (var view in await NamespaceView.AllAsync(run, ct))
-            held.AddRange(
+            volumes.AddRange(
                 from volume in await view.Run.Api.ListVolumesAsync(node, ct)
                 where volume.Copies.Any(copy => copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused)
                 select view.Qualify(volume.Name));
         return new NodeRemovalDto
         {
-            Volumes = held,
-            VolumeWarnings = held.ConvertAll(name => $"volume {name} stays on node {node}."),
+            Volumes = volumes,
+            VolumeWarnings = volumes.ConvertAll(name => $"volume {name} stays on node {node}."),
             PathWarnings = await run.Api.ListPathWarningsAsync(node, ct),
         };
     }
@@ -29,7 +29,7 @@ internal static class NodeVolumes
     public static Task<string> DrainWarningsAsync(Invocation run, string node, CancellationToken ct) =>
         DescribeAsync(run, node, (view, name, copy) => copy.Slots.Count > 0 ? Warning(view, name, copy) : "", ct);
 
-    /// <summary>For a drain that takes the volumes along.</summary>
+    /// <summary>For a drain that also moves the volumes.</summary>
     public static Task<string> MoveWarningsAsync(Invocation run, string node, CancellationToken ct) =>
         DescribeAsync(run, node, (_, _, copy) => VolumeCalls.OlderNodeWarnings([copy]), ct);
 

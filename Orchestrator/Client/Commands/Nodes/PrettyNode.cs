@@ -16,9 +16,9 @@ internal static class PrettyNode
         text.Line(
             "Joined at", $"{node.CreatedAt.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC ({Ages.Ago(node.CreatedAt, now)})");
         text.Title("Status");
-        text.Line("State", ShownWords.Capitalize(node.Status.State), 1);
+        text.Line("State", TextFormat.Capitalize(node.Status.State), 1);
         text.Line("Message", node.Status.Message, 1);
-        text.Line("Availability", ShownWords.Capitalize(node.Spec.Availability), 1);
+        text.Line("Availability", TextFormat.Capitalize(node.Spec.Availability), 1);
         text.Line("Address", node.Status.Addr, 1);
         WriteManager(text, node.ManagerStatus);
         WriteDescription(text, node.Description);
@@ -30,7 +30,7 @@ internal static class PrettyNode
             return;
         text.Title("Manager Status");
         text.Line("Address", manager.Addr, 1);
-        text.Line("Reachability", ShownWords.Capitalize(manager.Reachability), 1);
+        text.Line("Reachability", TextFormat.Capitalize(manager.Reachability), 1);
         text.Line("Problem", manager.Problem, 1);
         text.Line("Leader", manager.Leader ? "Yes" : "No", 1);
     }

@@ -122,7 +122,7 @@ internal static class IdentityProviderCommands
             RequireRemoved(groups.RemoveAll(mapping => mapping.Group == group), $"group {group}");
         foreach (var rule in run.ParseEach("--rule-rm", MappingSyntax.ParseRule))
             RequireRemoved(
-                rules.RemoveAll(one => MappingSyntax.HaveSameClaims(one, rule)), $"rule {MappingSyntax.Format(rule)}");
+                rules.RemoveAll(x => MappingSyntax.HaveSameClaims(x, rule)), $"rule {MappingSyntax.Format(rule)}");
         await run.Api.UpdateIdentityProviderAsync(changes with
         {
             Version = old.Version,

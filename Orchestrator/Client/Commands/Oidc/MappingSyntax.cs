@@ -29,8 +29,8 @@ internal static class MappingSyntax
     public static string Format(GroupMappingDto mapping) => $"{mapping.Group}={string.Join(',', mapping.Roles)}";
 
     public static string Format(ClaimRuleDto rule) => string.Join(
-        ',', rule.Claims.Select(one => $"{one.Key}={one.Value}").Concat(rule.Roles.Select(one => $"{Role}={one}")));
+        ',', rule.Claims.Select(x => $"{x.Key}={x.Value}").Concat(rule.Roles.Select(x => $"{Role}={x}")));
 
-    public static bool HaveSameClaims(ClaimRuleDto one, ClaimRuleDto other) =>
-        one.Claims.Count == other.Claims.Count && !one.Claims.Except(other.Claims).Any();
+    public static bool HaveSameClaims(ClaimRuleDto x, ClaimRuleDto other) =>
+        x.Claims.Count == other.Claims.Count && !x.Claims.Except(other.Claims).Any();
 }

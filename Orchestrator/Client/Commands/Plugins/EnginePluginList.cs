@@ -9,7 +9,7 @@ internal static class EnginePluginList
 {
     public const string FlagName = "--engine";
 
-    private static readonly string[] Shown = ["Node", "Type", "Name"];
+    private static readonly string[] DefaultColumns = ["Node", "Type", "Name"];
 
     public static Option CreateFlag() =>
         Flag.Switch(FlagName, "List the volume and log drivers of each node's Docker engine instead");
@@ -25,10 +25,10 @@ internal static class EnginePluginList
         ];
         var isQuiet = run.IsOn("--quiet");
         new ListView<Driver>(
-                [new("Node", "NODE", one => one.Node), new("Type", "TYPE", one => one.Type),
-                    new("Name", "NAME", one => one.Name)],
-                Shown)
-            .Write(run.Out, isQuiet ? [.. drivers.DistinctBy(one => one.Name)] : drivers,
+                [new("Node", "NODE", driver => driver.Node), new("Type", "TYPE", driver => driver.Type),
+                    new("Name", "NAME", driver => driver.Name)],
+                DefaultColumns)
+            .Write(run.Out, isQuiet ? [.. drivers.DistinctBy(driver => driver.Name)] : drivers,
                 isQuiet ? "{{.Name}}" : run.Text("--format"));
         return ExitCode.Ok;
     }

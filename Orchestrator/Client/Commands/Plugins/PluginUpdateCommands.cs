@@ -12,7 +12,7 @@ internal static class PluginUpdateCommands
     private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(25);
     private static readonly TimeSpan FirstInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Each poll asks every node.</summary>
+    /// <summary>Limits the polling rate, because each poll queries every node.</summary>
     private static readonly TimeSpan MaxInterval = TimeSpan.FromSeconds(2);
 
     public static CliCommand BuildEnable() => new(
@@ -54,7 +54,7 @@ internal static class PluginUpdateCommands
             Force = enables && run.IsOn("--force"),
             Settings = await ReadSettingsAsync(run, ct),
         };
-        // The failure policy is changed while the plugin is broken, and takes effect without its process.
+        // Do not wait after a change of only the failure policy: it applies even while the plugin is not running.
         var waits = enables || update is not { Settings.Count: 0, Unset.Count: 0, Timeout: null };
         if (!waits && update.OnFailure is null)
             throw CliException.Usage("nothing to change", null, "Give KEY=VALUE or a flag: swarmnet plugin set --help");

@@ -34,9 +34,9 @@ internal static class ClusterRestoreCommand
             AdvertiseAddr = run.Text("--advertise-addr"),
         };
         using var api = new ApiClient(run.Address, run.Context.Clock) { Timeout = RequestTimeout };
-        var done = await api.RestoreBackupAsync(request, backup, ct);
-        Write(run.Error, done);
-        if (done.AutoLock)
+        var result = await api.RestoreBackupAsync(request, backup, ct);
+        Write(run.Error, result);
+        if (result.AutoLock)
         {
             run.Error.WriteLine("Autolock is on, with the key from the time of the backup (swarmnet unlock-key).");
             await UnlockKeyCommand.PrintAsync(run, ct);
@@ -59,18 +59,18 @@ internal static class ClusterRestoreCommand
         }
     }
 
-    private static void Write(TextWriter error, RestoreResponseDto done)
+    private static void Write(TextWriter error, RestoreResponseDto result)
     {
-        error.WriteLine($"This host (node {done.NodeId}) is now the only manager. Restored the cluster state of "
-            + $"{done.TakenAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)} UTC, with "
-            + $"{done.Services} service{(done.Services == 1 ? "" : "s")}.");
-        if (done.ForkedAt is { } forkedAt)
+        error.WriteLine($"This host (node {result.NodeId}) is now the only manager. Restored the cluster state of "
+            + $"{result.TakenAt.UtcDateTime.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture)} UTC, with "
+            + $"{result.Services} service{(result.Services == 1 ? "" : "s")}.");
+        if (result.ForkedAt is { } forkedAt)
             error.WriteLine(FormattableString.Invariant(
                 $"Warning: this backup is from a cluster that was itself restored at {forkedAt.UtcDateTime:u}. ")
                 + "If that was a rehearsal, run swarmnet leave --force, and restore a backup of the original.");
         error.WriteLine("Workers that know this host's address reconnect; the others must leave and join again.");
-        if (done.FormerManagers > 0)
-            error.WriteLine($"{done.FormerManagers} former manager{(done.FormerManagers == 1 ? " is a worker" :
+        if (result.FormerManagers > 0)
+            error.WriteLine($"{result.FormerManagers} former manager{(result.FormerManagers == 1 ? " is a worker" :
                 "s are workers")} now: make sure that none of them still runs as a manager of the old cluster.");
         error.WriteLine("Add more managers soon: swarmnet join-token manager");
     }

@@ -19,7 +19,7 @@ internal static class Passphrase
     /// <exception cref="CliException">the passphrase is missing or too short</exception>
     public static string ForNew(Invocation run)
     {
-        var passphrase = Given(run) ?? AskTwice(run);
+        var passphrase = Given(run) ?? PromptTwice(run);
         if (passphrase.Length < MinLength)
             throw CliException.Usage(
                 $"the passphrase is shorter than {MinLength} characters", null,
@@ -31,7 +31,7 @@ internal static class Passphrase
     public static string Existing(Invocation run) =>
         Given(run) ?? run.Context.AskSecret("Passphrase of the backup: ") ?? throw MissingError();
 
-    private static string AskTwice(Invocation run)
+    private static string PromptTwice(Invocation run)
     {
         var first = run.Context.AskSecret("Passphrase for the backup: ") ?? throw MissingError();
         return run.Context.AskSecret("Repeat the passphrase: ") == first

@@ -47,7 +47,7 @@ internal static class DecisionText
         (string Header, Func<NodeVerdictDto, string> Cell)[] columns =
         [
             ("NODE", node => node.Name),
-            .. Parts(next.SpreadOver ?? [])
+            .. ScoreColumns(next.SpreadOver ?? [])
                 .Where(part => part.IsAlways || shown.Any(node => part.Value(node.Score!) is not ("" or "0" or "0 %")))
                 .Select(part => (part.Header, Cell(part.Value))),
         ];
@@ -62,7 +62,7 @@ internal static class DecisionText
     private static Func<NodeVerdictDto, string> Cell(Func<NodeScoreDto, string> value) => node => value(node.Score!);
 
     /// <summary>The score columns. A column that is 0 for all nodes is omitted unless IsAlways is set.</summary>
-    private static IEnumerable<(string Header, bool IsAlways, Func<NodeScoreDto, string> Value)> Parts(
+    private static IEnumerable<(string Header, bool IsAlways, Func<NodeScoreDto, string> Value)> ScoreColumns(
         IReadOnlyList<string> spreadOver) =>
     [
         ("FAILURES", false, score => Text(score.Failures)),

@@ -49,8 +49,8 @@ internal static class RebalanceCommand
             table.Add(move.Service, $"{move.Service}.{move.Slot}", move.From, move.To, move.Why);
         if (answer.Moves.Count > 0)
             table.WriteTo(run.Out);
-        foreach (var left in answer.LeftAlone)
-            run.Error.WriteLine($"{left.Service} is skipped: {left.Why}");
+        foreach (var skipped in answer.LeftAlone)
+            run.Error.WriteLine($"{skipped.Service} is skipped: {skipped.Why}");
         if (answer.HotNodes is { Count: > 0 } hot)
             run.Error.WriteLine("Still hot: "
                 + string.Join(", ", hot.Select(node => $"{node.Name} ({DecisionText.Percent(node.LoadPercent)})")));
@@ -63,8 +63,8 @@ internal static class RebalanceCommand
     {
         if (moves.Count == 0)
             return "No tasks to move.";
-        var service = moves[0].Service.Split('/') is [var space, var name]
-            ? $"{name} --namespace {space}"
+        var service = moves[0].Service.Split('/') is [var ns, var name]
+            ? $"{name} --namespace {ns}"
             : moves[0].Service + (run.Address.Namespace is null ? "" : " --namespace default");
         return run.IsOn("--dry-run")
             ? $"{Tasks(moves.Count)} would be moved. Nothing was changed."

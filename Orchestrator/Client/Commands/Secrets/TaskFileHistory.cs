@@ -21,7 +21,7 @@ internal static class TaskFileHistory
         };
     }
 
-    /// <summary>The newest first.</summary>
+    /// <returns>the versions, newest first</returns>
     public static Task<IReadOnlyList<FileVersionDto>> VersionsAsync(
         Invocation run, ArgumentKind kind, string name, CancellationToken ct) =>
         NameSearch.WithHintAsync(run, kind, name, (id, token) =>

@@ -37,6 +37,6 @@ internal static class TaskFileListCommand
         new("Driver", "DRIVER", file => file.Spec.Driver?.Name ?? ""),
         new("CreatedAt", "CREATED", file => Ages.Ago(file.CreatedAt, now)),
         new("UpdatedAt", "UPDATED", file => Ages.Ago(file.UpdatedAt, now)),
-        new("Labels", "LABELS", file => ShownWords.Labels(file.Spec.Labels)),
+        new("Labels", "LABELS", file => TextFormat.Labels(file.Spec.Labels)),
     ];
 }

@@ -2,7 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.ServiceNames;
 
-/// <summary>API calls for service names.</summary>
+/// <summary>API calls for service names: DNS names with port maps, similar to Kubernetes Services.</summary>
 internal static class ServiceNameClient
 {
     private const string Collection = "swarmnet/v1/service-names";

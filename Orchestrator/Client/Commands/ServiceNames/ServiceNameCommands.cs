@@ -53,7 +53,7 @@ internal static class ServiceNameCommands
                 new("Ports", "PORTS", name => string.Join(", ", PortsOf(name))),
                 new("Services", "SERVICES", name => string.Join(", ", name.Spec.Services ?? [])),
                 new("Ready", "READY TASKS", ReadyOf),
-                new("Labels", "LABELS", name => ShownWords.Labels(name.Spec.Labels)),
+                new("Labels", "LABELS", name => TextFormat.Labels(name.Spec.Labels)),
             ],
             Shown);
         var names = await run.Api.ListServiceNamesAsync(FilterSyntax.ToJson(run.Filters()), ct);

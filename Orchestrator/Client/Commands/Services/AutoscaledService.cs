@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>How commands treat and describe a service that is autoscaled.</summary>
+/// <summary>Helpers for commands on autoscaled services.</summary>
 internal static class AutoscaledService
 {
     /// <summary>Null unless the service is autoscaled.</summary>

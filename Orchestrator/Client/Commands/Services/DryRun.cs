@@ -38,8 +38,8 @@ internal static class DryRun
 
     private static void WritePreemptions(TextWriter output, IReadOnlyList<PushedOutDto> preemptions)
     {
-        foreach (var one in preemptions.Take(MaxNodes))
-            output.WriteLine($"A task on {one.Name} would preempt: {string.Join(", ", one.Tasks)}");
+        foreach (var entry in preemptions.Take(MaxNodes))
+            output.WriteLine($"A task on {entry.Name} would preempt: {string.Join(", ", entry.Tasks)}");
         if (preemptions.Count > MaxNodes)
             output.WriteLine($"and {preemptions.Count - MaxNodes} more would preempt other tasks");
     }

@@ -16,21 +16,21 @@ internal static class ImageChoice
         var container = spec.Container();
         var when = ImageFlags.WhenToResolve(run);
         var isNamed = before is null || run.Has("--image");
-        var isOther = before is null || Tagged(container.Image) != Tagged(before);
-        if (isOther && spec.TaskTemplate?.Placement is { } placement)
+        var isNewTag = before is null || Tagged(container.Image) != Tagged(before);
+        if (isNewTag && spec.TaskTemplate?.Placement is { } placement)
             placement.Platforms = null; // they belong to the previous image
-        if (when == ImageFlags.Changed && !isOther)
+        if (when == ImageFlags.Changed && !isNewTag)
             container.Image = before;
         var auth = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, container.Image, ct) : null;
         var resolves = when switch
         {
             null => isNamed && await CanResolveAsync(run, spec, ct),
             ImageFlags.Always => true,
-            ImageFlags.Changed => isOther,
+            ImageFlags.Changed => isNewTag,
             _ => false,
         };
         if (resolves)
-            await PinAsync(run, spec, isNamed, auth, isOther ? null : before, ct);
+            await PinAsync(run, spec, isNamed, auth, isNewTag ? null : before, ct);
         return auth;
     }
 
@@ -52,7 +52,7 @@ internal static class ImageChoice
         }
     }
 
-    /// <param name="isNamed">false resolves the tag of the service's current image again</param>
+    /// <param name="isNamed">whether the user specified the image; false resolves the current tag again</param>
     /// <param name="before">the current image, if it has the same tag; kept if the registry lookup fails</param>
     internal static async Task PinAsync(
         Invocation run, ServiceSpecDto spec, bool isNamed, string? auth, string? before, CancellationToken ct)
@@ -95,7 +95,7 @@ internal static class ImageChoice
     }
 
     /// <summary>Strips the digest from an image reference.</summary>
-    internal static string Tagged(string? image) => ShownWords.Image(image, inFull: false);
+    internal static string Tagged(string? image) => TextFormat.Image(image, inFull: false);
 
     private static PlatformDto PlatformOf(ImagePlatformDto platform) => new()
     {

@@ -21,7 +21,7 @@ internal static class PodClient
     public static Task RequirePodsAsync(this ApiClient api, string feature, CancellationToken ct) =>
         api.RequireFormatAsync(PodsFormat, feature, ct);
 
-    /// <param name="format">the log format that came with the feature, from 14 on</param>
+    /// <param name="format">the Raft log format version that introduced the feature; at least 14</param>
     public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
         var features = await api.GetFeaturesAsync(ct);

@@ -9,7 +9,7 @@ internal static class PodImages
 {
     /// <returns>by container name</returns>
     public static IReadOnlyDictionary<string, string?> Of(ServiceSpecDto? spec) =>
-        (spec?.PodContainers() ?? []).ToDictionary(one => one.Name!, one => one.ContainerSpec?.Image);
+        (spec?.PodContainers() ?? []).ToDictionary(item => item.Name!, item => item.ContainerSpec?.Image);
 
     /// <param name="before">from <see cref="Of"/>, before the spec was changed</param>
     /// <param name="auth">used only for the images of its own registry</param>
@@ -23,33 +23,33 @@ internal static class PodImages
         var when = ImageFlags.WhenToResolve(run);
         foreach (var member in spec.PodContainers())
         {
-            // The view has no placement, so the task's platforms stay those of the main image.
+            // A spec for this container alone. It has no placement, so the main image still sets the platforms.
             var view = new ServiceSpecDto
             {
                 Labels = member.Options, TaskTemplate = new TaskSpecDto { ContainerSpec = member.ContainerSpec },
             };
             var (container, old) = (view.Container(), before.GetValueOrDefault(member.Name!));
             var isNamed = container.Image != old;
-            var isOther = old is null || ImageChoice.Tagged(container.Image) != ImageChoice.Tagged(old);
-            if (when == ImageFlags.Changed && !isOther)
+            var isNewTag = old is null || ImageChoice.Tagged(container.Image) != ImageChoice.Tagged(old);
+            if (when == ImageFlags.Changed && !isNewTag)
                 container.Image = old;
             var resolves = when switch
             {
                 null => isNamed && await ImageChoice.CanResolveAsync(run, view, ct),
                 ImageFlags.Always => true,
-                ImageFlags.Changed => isOther,
+                ImageFlags.Changed => isNewTag,
                 _ => false,
             };
             var ownAuth = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] own ? own : null;
             if (resolves)
-                await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isOther ? null : old, ct);
+                await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isNewTag ? null : old, ct);
         }
         return auth;
     }
 
-    /// <summary>For an update of one container. A service stores one registry's, and the main image comes first.
-    /// </summary>
-    /// <returns>null: those that are stored stay</returns>
+    /// <summary>For an update of one container. A service stores one registry's credentials, preferably the main
+    /// image's.</summary>
+    /// <returns>null keeps the stored credentials</returns>
     public static async Task<string?> CredentialsAsync(
         Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
     {

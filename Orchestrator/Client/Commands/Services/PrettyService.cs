@@ -16,7 +16,7 @@ internal static class PrettyService
         text.Line("ID", service.Id);
         text.Line("Name", spec.Name);
         text.Map("Labels", spec.Labels);
-        text.Line("Service Mode", ShownWords.Capitalize(ServiceText.Mode(spec.Mode)));
+        text.Line("Service Mode", TextFormat.Capitalize(ServiceText.Mode(spec.Mode)));
         text.Line("Replicas", spec.Mode?.Replicated?.Replicas?.ToString(CultureInfo.InvariantCulture), 1);
         if (AutoscaledService.PolicyOf(spec) is { } policy)
             text.Line("Autoscaled", $"from {policy.Min} to {policy.Max} replicas", 1);
@@ -36,7 +36,7 @@ internal static class PrettyService
         text.Line("Endpoint Mode", spec.EndpointSpec?.Mode);
         text.List("Virtual Addresses", service.Endpoint.VirtualIps?.Where(address => address.Addr is not null).Select(
             address => $"{address.Addr} on {networkOf(address.NetworkId ?? "")}"));
-        text.Line("Ports", ShownPorts.OfService(service));
+        text.Line("Ports", PortFormat.OfService(service));
         text.List("URLs", ServiceUrls.Of(service));
     }
 
@@ -151,10 +151,10 @@ internal static class PrettyService
         foreach (var file in files ?? [])
         {
             var target = file.File?.Name ?? "";
-            var place = target.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal)
+            var location = target.StartsWith(PodNames.VariableTarget, StringComparison.Ordinal)
                 ? $"${target[PodNames.VariableTarget.Length..]}"
                 : $"{(target.StartsWith('/') ? "" : directory)}{target}";
-            text.Line(name, $"{file.Name} -> {place}{(file.Follow == false ? " (pinned to its version)" : "")}", 1);
+            text.Line(name, $"{file.Name} -> {location}{(file.Follow == false ? " (pinned to its version)" : "")}", 1);
         }
     }
 

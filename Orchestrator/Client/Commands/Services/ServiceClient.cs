@@ -53,7 +53,7 @@ internal static class ServiceClient
                 ApiQuery.Path(Extensions, service.Id, "/changes"), ("skipAdmission", skipsAdmission ? "1" : null)),
             ApiBody.Of(service.Spec, WireJson.Default.ServiceSpecDto), WireJson.Default.ServiceChangeDto, ct);
 
-    /// <summary>Has the admission plugins review a spec whose networks, secrets and configs need not exist.</summary>
+    /// <summary>Runs the admission plugins on a spec whose networks, secrets and configs need not exist.</summary>
     public static Task<AdmissionReviewDto> ReviewServiceAsync(
         this ApiClient api, ServiceSpecDto spec, string? newNamespace, CancellationToken ct) =>
         api.PostAsync(
@@ -76,7 +76,7 @@ internal static class ServiceClient
     public static Task RemoveServiceAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.Path("services", name), ct);
 
-    /// <summary>The other services of its stack stay, so they count as its users.</summary>
+    /// <summary>Removes one service of a stack. The stack's other services count as its dependents.</summary>
     public static Task RemoveSingleServiceAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.With(ApiQuery.Path("services", name), ("single", "true")), ct);
 
@@ -88,7 +88,7 @@ internal static class ServiceClient
     public static async Task<ServiceSpecDto?> GetRevisionSpecAsync(
         this ApiClient api, string id, ulong revision, CancellationToken ct) => (await api.GetAsync(
             ApiQuery.With(ApiQuery.Path(Extensions, id, "/revisions"), ("spec", Invariantly.Text(revision))),
-            () => WireJson.Default.IReadOnlyListRevisionDto, ct)).FirstOrDefault(one => one.Number == revision)?.Spec;
+            () => WireJson.Default.IReadOnlyListRevisionDto, ct)).FirstOrDefault(item => item.Number == revision)?.Spec;
 
     public static JsonNode? ToJson(ServiceSpecDto spec) =>
         JsonSerializer.SerializeToNode(spec, WireJson.Default.ServiceSpecDto);

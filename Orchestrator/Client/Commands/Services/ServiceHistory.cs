@@ -35,15 +35,15 @@ internal static class ServiceHistory
         foreach (var revision in revisions.Reverse())
         {
             string[] changes = revision.Changes is { Count: > 0 } all ? [.. all.Select(SpecChanges.Line)]
-                : [revision.Changes is null ? $"image {ShownWords.Image(revision.Image, false)}" : "none"];
+                : [revision.Changes is null ? $"image {TextFormat.Image(revision.Image, false)}" : "none"];
             table.Add(
                 Invariantly.Text(revision.Number) + (revision.Current ? " *" : ""),
                 Ages.Ago(revision.CreatedAt, run.Now),
                 Invariantly.Text((ulong)revision.Running), changes[0]);
             foreach (var change in changes[1..])
                 table.Add("", "", "", change);
-            if (revision.MadeBy is { } maker)
-                table.Add("", "", "", $"by {maker}");
+            if (revision.MadeBy is { } author)
+                table.Add("", "", "", $"by {author}");
         }
         table.WriteTo(run.Out);
     }

@@ -30,17 +30,17 @@ internal static class ServiceListCommand
         var services = found.OrderBy(service => service.Spec.Name, NaturalOrder.Instance).ToList();
         var hasUrls = services.Exists(service => ServiceUrls.Of(service.Spec).Length > 0);
         new ListView<ServiceDto>(Columns(inFull), hasUrls ? [.. DefaultColumns, "URLs"] : DefaultColumns)
-            .Write(run, services, service => ShownWords.Id(service.Id, inFull));
+            .Write(run, services, service => TextFormat.Id(service.Id, inFull));
     }
 
     private static Column<ServiceDto>[] Columns(bool inFull) =>
     [
-        new("ID", "ID", service => ShownWords.Id(service.Id, inFull)),
+        new("ID", "ID", service => TextFormat.Id(service.Id, inFull)),
         new("Name", "NAME", service => service.Spec.Name ?? ""),
         new("Mode", "MODE", service => ServiceText.Mode(service.Spec.Mode)),
         new("Replicas", "REPLICAS", ServiceText.Replicas),
-        new("Image", "IMAGE", service => ShownWords.Image(service.Spec.TaskTemplate?.ContainerSpec?.Image, inFull)),
-        new("Ports", "PORTS", ShownPorts.OfService),
+        new("Image", "IMAGE", service => TextFormat.Image(service.Spec.TaskTemplate?.ContainerSpec?.Image, inFull)),
+        new("Ports", "PORTS", PortFormat.OfService),
         new("URLs", "URLS", service => ServiceUrls.Column(service, inFull)),
         new("UpdateState", "UPDATE", service => service.UpdateStatus?.State ?? ""),
         new("CreatedAt", "CREATED AT", service =>

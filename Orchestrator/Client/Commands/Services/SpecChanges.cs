@@ -34,5 +34,5 @@ internal static class SpecChanges
         };
     }
 
-    private static string Short(string value) => ShownWords.Truncate(value, MaxValueLength);
+    private static string Short(string value) => TextFormat.Truncate(value, MaxValueLength);
 }

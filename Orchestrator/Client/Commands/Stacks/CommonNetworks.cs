@@ -10,7 +10,7 @@ internal static class CommonNetworks
     /// <summary>Set if a deployment created the network. One that a user created is never removed.</summary>
     private const string Label = "com.swarmnet.common";
 
-    /// <summary>The managers wait with a network until the tasks on it have stopped.</summary>
+    /// <summary>The managers remove a network only after its tasks have stopped.</summary>
     public static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(150);
 
     public static NetworkCreateDto Marked(NetworkCreateDto request) => request with

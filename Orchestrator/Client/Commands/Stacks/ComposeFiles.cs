@@ -92,8 +92,7 @@ internal static class ComposeFiles
         return input.Files.IsEmpty ? WithDefaultFiles(files, input) : input;
     }
 
-    /// <summary>Released scripts rely on the standard name, while the variable may select a developer's files.
-    /// </summary>
+    /// <summary>A standard name wins over COMPOSE_FILE, because existing scripts rely on it.</summary>
     private static ComposeInput WithDefaultFiles(InputFiles files, ComposeInput input)
     {
         var selected = StackPlanner.FilesOfVariable(input);

@@ -49,7 +49,7 @@ internal static class DeployedBuilds
         }
     }
 
-    /// <summary>A service's label has the name as the file spells it, perhaps without a tag.</summary>
+    /// <summary>Normalizes a name, because a service's label has the file's spelling, which may lack a tag.</summary>
     private static string KeyOf(string image) =>
         ImageName.TryParse(image, out _) ? ImageName.NamesOf(ImageChoice.Tagged(image))[^1] : image;
 

@@ -10,10 +10,10 @@ internal static class DeploymentClient
     /// <summary>With this parameter, an update resumes a paused rollout and never promotes a canary.</summary>
     public const string DeployParameter = "deploy";
 
-    /// <summary>The first log format that stores deployments.</summary>
+    /// <summary>The first Raft log format version that stores deployments.</summary>
     private const int DeploymentFormat = 18;
 
-    /// <summary>Call it before reading the stack.</summary>
+    /// <summary>The Raft index for a deployment's conflict check. Call this before reading the stack.</summary>
     /// <returns>the <see cref="DeploymentDto.Basis"/>; null while a manager is too old to store deployments</returns>
     public static async Task<ulong?> GetDeploymentBasisAsync(this ApiClient api, CancellationToken ct) =>
         await api.GetFeaturesAsync(ct) is { ClusterFormat: >= DeploymentFormat } features ? features.Index : null;

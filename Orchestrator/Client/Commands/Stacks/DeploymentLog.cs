@@ -2,19 +2,19 @@ namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>Prints the requests of a deployment, under the names of their namespaces if it has several.</summary>
 internal sealed class DeploymentLog(
-    TextWriter output, IReadOnlyDictionary<StackRequest, NamespaceStep> spaces, bool hasHeadings)
+    TextWriter output, IReadOnlyDictionary<StackRequest, NamespaceStep> namespaces, bool hasHeadings)
 {
     private NamespaceStep? _current;
 
     /// <returns>null for a request that belongs to no namespace's steps</returns>
-    public NamespaceStep? SpaceOf(StackRequest request) => spaces.GetValueOrDefault(request);
+    public NamespaceStep? SpaceOf(StackRequest request) => namespaces.GetValueOrDefault(request);
 
     public void Write(StackRequest request)
     {
         if (request.Lines.Count == 0 || request.Result is { Skipped: true })
             return;
-        if (hasHeadings && SpaceOf(request) is { } space && space != _current)
-            output.WriteLine($"Namespace {(_current = space).Name}:");
+        if (hasHeadings && SpaceOf(request) is { } ns && ns != _current)
+            output.WriteLine($"Namespace {(_current = ns).Name}:");
         foreach (var line in request.Lines)
             output.WriteLine(line);
     }

@@ -20,7 +20,7 @@ internal static class FileIds
                 ContainerSpec = WithIds(task.ContainerSpec!),
                 Pod = task.Pod?.Containers is not { } others ? task.Pod : task.Pod with
                 {
-                    Containers = [.. others.Select(one => one with { ContainerSpec = WithIds(one.ContainerSpec!) })],
+                    Containers = [.. others.Select(item => item with { ContainerSpec = WithIds(item.ContainerSpec!) })],
                 },
             },
         };
@@ -29,13 +29,13 @@ internal static class FileIds
         {
             Secrets = container.Secrets is null ? null :
             [
-                .. container.Secrets.Where(one => secrets.ContainsKey(one.SecretName!))
-                    .Select(one => one with { SecretId = secrets[one.SecretName!] }),
+                .. container.Secrets.Where(item => secrets.ContainsKey(item.SecretName!))
+                    .Select(item => item with { SecretId = secrets[item.SecretName!] }),
             ],
             Configs = container.Configs is null ? null :
             [
-                .. container.Configs.Where(one => configs.ContainsKey(one.ConfigName!))
-                    .Select(one => one with { ConfigId = configs[one.ConfigName!] }),
+                .. container.Configs.Where(item => configs.ContainsKey(item.ConfigName!))
+                    .Select(item => item with { ConfigId = configs[item.ConfigName!] }),
             ],
         };
     }

@@ -9,7 +9,7 @@ internal sealed class FileRequests(NamespaceStep space, ArgumentKind kind, Immut
 {
     private readonly Dictionary<string, string> _ids = new(FileIds.Before(files), StringComparer.Ordinal);
 
-    /// <summary>By name, as of the requests that have been sent.</summary>
+    /// <summary>The IDs by name, updated as requests are sent.</summary>
     public IReadOnlyDictionary<string, string> Ids => _ids;
 
     public IEnumerable<StackRequest> Writes(ImmutableArray<PlannedFile> planned) => files.Zip(planned)
@@ -43,7 +43,7 @@ internal sealed class FileRequests(NamespaceStep space, ArgumentKind kind, Immut
         };
     }
 
-    /// <summary>The services that get a new version only with their own update, which follows that of a job.</summary>
+    /// <summary>Services that wait for a job, and so get the new version only with their own update.</summary>
     private string? Deferred(FileStep file)
     {
         if (file.Kind != FileStepKind.Replace)
@@ -88,6 +88,6 @@ internal sealed class FileRequests(NamespaceStep space, ArgumentKind kind, Immut
         }
     }
 
-    /// <summary>An update falls back to the previous spec if it fails.</summary>
+    /// <summary>A file in use is kept while services are deployed: a failed update rolls back to it.</summary>
     private bool IsKept(CliException refusal) => refusal.Code == ErrorCodes.InUse && !space.Steps.Services.IsEmpty;
 }

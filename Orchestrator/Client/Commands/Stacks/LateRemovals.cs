@@ -22,10 +22,10 @@ internal static partial class LateRemovals
             from service in removed
             where !MayBlock(service.Spec, wanted) && !takenNames.Overlaps(NamesOf(service.Spec))
             from name in NamesOf(service.Spec)
-            select (name, service.Spec)).ToLookup(one => one.name, one => one.Spec, StringComparer.OrdinalIgnoreCase);
+            select (name, service.Spec)).ToLookup(x => x.name, x => x.Spec, StringComparer.OrdinalIgnoreCase);
         var callers = new Queue<ServiceSpecDto>(kept.SelectMany(RunningSpecs));
         while (candidates.Count > 0 && callers.TryDequeue(out var caller))
-            foreach (var called in WordsOf(caller).SelectMany(word => candidates[word]))
+            foreach (var called in HostNamesIn(caller).SelectMany(word => candidates[word]))
                 if (late.Add(called.Name!))
                     callers.Enqueue(called);
         return late;
@@ -58,7 +58,7 @@ internal static partial class LateRemovals
         (spec.TaskTemplate?.Networks ?? []).SelectMany(network => network.Aliases ?? []).Append(spec.Name!);
 
     /// <summary>The possible host names in a service's dependencies, variables and command.</summary>
-    private static IEnumerable<string> WordsOf(ServiceSpecDto spec) => spec.TaskTemplate.Containers()
+    private static IEnumerable<string> HostNamesIn(ServiceSpecDto spec) => spec.TaskTemplate.Containers()
         .SelectMany(container => (container.Env ?? []).Concat(container.Command ?? []).Concat(container.Args ?? []))
         .Append(spec.Labels?.GetValueOrDefault(ServiceOptions.DependsOn.Label) ?? "")
         .SelectMany(text => HostName().Matches(text)).Select(match => match.Value);

@@ -15,7 +15,7 @@ internal static class LegacyAliases
         Invocation run, StackPlan plan, StackState state, CancellationToken ct)
     {
         var stored = state.Services.ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
-        var added = plan.Services.Select(one => Added(one, stored.GetValueOrDefault(one.Spec.Name!))).ToList();
+        var added = plan.Services.Select(item => Added(item, stored.GetValueOrDefault(item.Spec.Name!))).ToList();
         if (added.TrueForAll(aliases => aliases.Length == 0)
             || (await run.Api.GetFeaturesAsync(ct)).ClusterFormat >= LiveAliasesFormat)
             return plan;

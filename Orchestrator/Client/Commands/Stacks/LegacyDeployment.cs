@@ -87,7 +87,7 @@ internal static class LegacyDeployment
     private static async Task<ServiceStep> CompareAsync(
         Invocation run, ServiceStep step, StackSteps steps, CancellationToken ct)
     {
-        var known = Known(step.Wanted, steps);
+        var known = WithExistingObjects(step.Wanted, steps);
         try
         {
             if (step.Before is null)
@@ -115,8 +115,8 @@ internal static class LegacyDeployment
             .Concat(steps.Removed.Select(service => service.Spec.Name ?? ""))
             .Any(name => conflict.ConflictsWith.Contains(name, StringComparer.OrdinalIgnoreCase));
 
-    /// <summary>The specification without what is not there yet: the managers would refuse it.</summary>
-    private static ServiceSpecDto Known(ServiceSpecDto wanted, StackSteps steps)
+    /// <summary>The spec without references to objects that do not exist yet, which managers would reject.</summary>
+    private static ServiceSpecDto WithExistingObjects(ServiceSpecDto wanted, StackSteps steps)
     {
         var isNew = steps.Networks.Select(network => network.Name).ToHashSet(StringComparer.Ordinal);
         var spec = FileIds.Fill(wanted, FileIds.Before(steps.Secrets), FileIds.Before(steps.Configs));
@@ -146,9 +146,7 @@ internal static class LegacyDeployment
             After = step.Kind == FileStepKind.Replace ? $"{name} with new content" : name,
         };
 
-    /// <summary>
-    /// Tasks that get another network or file are other tasks. A job does not run again for a new version of a file.
-    /// </summary>
+    /// <summary>A new network or file replaces all tasks, but a new file version does not rerun a job.</summary>
     private static ServiceChangeDto With(
         ServiceChangeDto change, ImmutableArray<SpecChangeDto> more, ServiceSpecDto wanted)
     {
@@ -157,7 +155,7 @@ internal static class LegacyDeployment
         {
             Changes = [.. change.Changes, .. more],
             Replaced = isJob ? 0 : change.Tasks,
-            RunsAgain = isJob && (change.RunsAgain || more.Any(one => one.Before is null)),
+            RunsAgain = isJob && (change.RunsAgain || more.Any(item => item.Before is null)),
         };
     }
 }

@@ -13,7 +13,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 internal static class LegacyHostAccess
 {
-    /// <summary>By the value of the daemon's setting.</summary>
+    /// <summary>The Compose key and the label for each value of the daemon's setting.</summary>
     private static readonly Dictionary<string, (string Key, string Label)> Settings = new(StringComparer.Ordinal)
     {
         ["privileged"] = ("privileged", ServiceOptions.Privileged.Label),

@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Reads the Kubernetes objects in the files and folders that a command names.</summary>
 internal static partial class ManifestFiles
 {
-    /// <summary>Ends a loop of symbolic links.</summary>
+    /// <summary>Guards against loops of symbolic links.</summary>
     private const int MaxDepth = 16;
 
     /// <summary>Whether a stack's files are manifests. An unreadable file is reported when it is read.</summary>

@@ -11,8 +11,8 @@ internal static class ManifestSteps
         TargetNamespaces targets, string stack, ImmutableArray<Manifest> manifests, bool prunes, CancellationToken ct)
     {
         var states = new Dictionary<string, StackState>(StringComparer.Ordinal);
-        var names = manifests.Where(one => !KubeKind.Of(one).IsClusterWide)
-            .Select(one => one.Namespace.Length > 0 ? one.Namespace : targets.Current);
+        var names = manifests.Where(item => !KubeKind.Of(item).IsClusterWide)
+            .Select(item => item.Namespace.Length > 0 ? item.Namespace : targets.Current);
         foreach (var name in names.Distinct().Where(targets.Exists))
             states[name] = await targets.ReadStateAsync(name, isDefined: false, ct);
         var gateway = await RouteClient.GatewayPortsAsync(
@@ -41,7 +41,7 @@ internal static class ManifestSteps
         ComposeFiles.Tell(run, ChartPasswords.Warnings(space, step.Steps));
         return step;
 
-        Task<NamespaceStep> CheckAsync(HelmRelease one) => targets.CheckAsync(
-            space.Namespace, space.Quota, one.Plan, state, StackSteps.Between(one.Plan, state, prunes), ct);
+        Task<NamespaceStep> CheckAsync(HelmRelease item) => targets.CheckAsync(
+            space.Namespace, space.Quota, item.Plan, state, StackSteps.Between(item.Plan, state, prunes), ct);
     }
 }

@@ -3,7 +3,7 @@ using Orchestrator.Client.Stacks;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>The part of a deployment in one namespace.</summary>
-/// <param name="run">in that namespace</param>
+/// <param name="run">the command, scoped to that namespace</param>
 internal sealed class NamespaceStep(Invocation run, StackPlan plan, StackSteps steps)
 {
     public Invocation Run => run;

@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Like Compose, a deployment repeats a failed job that blocks other services, such as a migration.</summary>
 internal static class OneShotRetries
 {
-    /// <summary>Forces a new run in the wanted specs.</summary>
+    /// <summary>Forces a new run by changing the desired specs.</summary>
     public static async Task AddAsync(Invocation run, StackSteps steps, CancellationToken ct)
     {
         var awaited = steps.Services.SelectMany(step => step.AwaitedJobs).ToHashSet(StringComparer.Ordinal);

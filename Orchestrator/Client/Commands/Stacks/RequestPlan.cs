@@ -4,7 +4,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Has a manager validate and order the requests of a deployment, and store them.</summary>
+/// <summary>Sends the requests of a deployment to a manager, which validates, orders and stores them.</summary>
 internal static class RequestPlan
 {
     /// <summary>Above the manager's own limit, which allows for slow admission plugins.</summary>
@@ -13,8 +13,8 @@ internal static class RequestPlan
     private static readonly TimeSpan TimeoutPerRequest = TimeSpan.FromSeconds(10);
 
     /// <summary>Sets each <see cref="StackRequest.Result"/>.</summary>
-    /// <param name="run">in a namespace that exists</param>
-    /// <param name="deployment">without the requests</param>
+    /// <param name="run">scoped to an existing namespace</param>
+    /// <param name="deployment">the header; this method adds the requests</param>
     /// <param name="source">for the error, such as "the manifests"</param>
     /// <returns>null if the manager cannot take the requests together</returns>
     /// <exception cref="CliException">lists all refusals</exception>
@@ -60,9 +60,9 @@ internal static class RequestPlan
 
     private static CliException Refusal(List<(StackRequest Request, CliException Error)> refusals, string source)
     {
-        var lines = refusals.Select(one => (one.Request.Place is { } place ? $"{place}: " : "")
-            + one.Request.Run.Hints.Apply($"{one.Request.Subject}: {one.Error.Message}"));
-        var fixes = refusals.Select(one => one.Error.Fix).OfType<string>().Distinct();
+        var lines = refusals.Select(item => (item.Request.Place is { } place ? $"{place}: " : "")
+            + item.Request.Run.Hints.Apply($"{item.Request.Subject}: {item.Error.Message}"));
+        var fixes = refusals.Select(item => item.Error.Fix).OfType<string>().Distinct();
         var first = refusals[0].Error;
         return new CliException(
             first.ExitCode, $"{DecisionText.Count(refusals.Count, "error")} in {source}, so nothing was sent",

@@ -29,8 +29,7 @@ internal sealed class ServiceSender(Invocation run, ServiceStep step)
         return true;
     }
 
-    /// <summary>The managers change a service too, as when a job's run ends. Only a changed spec is a conflict.
-    /// </summary>
+    /// <summary>Retries version conflicts unless the spec has changed: managers also update the version.</summary>
     private async Task UpdateAsync(ServiceDto stored, ServiceSpecDto spec, CancellationToken ct)
     {
         await run.Api.RequirePodsAsync(spec, ct);

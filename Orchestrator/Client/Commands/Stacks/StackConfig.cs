@@ -31,6 +31,6 @@ internal static class StackConfig
         // The command has no stack name. A one-letter placeholder cannot make an object's name too long.
         ManifestFiles.Plan(
             run, stack: "s", run.Globals.Namespace ?? TargetNamespaces.Default, manifests, existing: null);
-        return string.Join("---\n", manifests.Select(one => YamlWriter.Write(one.Body, dollarsAreText: false)));
+        return string.Join("---\n", manifests.Select(item => YamlWriter.Write(item.Body, dollarsAreText: false)));
     }
 }

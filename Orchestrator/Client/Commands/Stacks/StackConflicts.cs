@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Checks ownership and external objects, which only the files define. Pure.</summary>
+/// <summary>Finds missing external objects, and names that belong to objects outside the stack. Pure.</summary>
 internal static class StackConflicts
 {
     /// <param name="steps">computed from the plan and the state</param>
@@ -35,7 +35,7 @@ internal static class StackConflicts
             .Select(step => step.Wanted);
 
         static IEnumerable<(string? Container, string? Target, bool IsNamed)> Storage(ServiceSpecDto spec) =>
-            from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(one => (one.Name, one.ContainerSpec))
+            from container in (spec.TaskTemplate?.Pod?.Containers ?? []).Select(item => (item.Name, item.ContainerSpec))
                 .Prepend((Name: null, spec.TaskTemplate?.ContainerSpec))
             from mount in container.ContainerSpec?.Mounts ?? []
             let driver = mount.VolumeOptions?.DriverConfig
@@ -57,8 +57,8 @@ internal static class StackConflicts
     {
         foreach (var (name, request, place) in plan.Networks.Where(network => !network.IsCommon))
         {
-            var network = state.Networks.FirstOrDefault(one => one.Name == name)
-                ?? (request is null ? state.Networks.FirstOrDefault(one => one.Id == name) : null);
+            var network = state.Networks.FirstOrDefault(item => item.Name == name)
+                ?? (request is null ? state.Networks.FirstOrDefault(item => item.Id == name) : null);
             if (request is null && network is null)
                 yield return Error(place, $"external network {name} does not exist: create it with "
                     + $"swarmnet network create {name}, or remove external");
@@ -92,7 +92,7 @@ internal static class StackConflicts
 
     private static IEnumerable<ComposeProblem> Missing(
         string kind, StackPlan plan, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
-        .Where(file => file.Request is null && found.All(one => one.Spec.Name != file.Name))
+        .Where(file => file.Request is null && found.All(item => item.Spec.Name != file.Name))
         .Select(file => Error(file.Place, plan.IsFromManifests
             ? $"{kind} {file.Name} does not exist: add the {(kind == "secret" ? "Secret" : "ConfigMap")} that defines "
                 + $"it, or create it with swarmnet {kind} create {file.Name} FILE"
@@ -112,7 +112,7 @@ internal static class StackConflicts
     private static IEnumerable<ComposeProblem> CaseMismatches(
         string kind, ImmutableArray<PlannedFile> planned, IReadOnlyList<TaskFileDto> found) => planned
         .Where(file => file.Request is not null)
-        .Join(found, file => file.Name, one => one.Spec.Name, (file, one) => (file, other: one.Spec.Name),
+        .Join(found, file => file.Name, item => item.Spec.Name, (file, item) => (file, other: item.Spec.Name),
             StringComparer.OrdinalIgnoreCase)
         .Where(pair => pair.other != pair.file.Name)
         .Select(pair => Error(pair.file.Place, $"{kind} {pair.file.Name} differs from the existing {pair.other} only "

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Validates the requests of all namespaces together, and then submits them as one deployment.</summary>
 internal sealed class StackDeployment
 {
-    private readonly IReadOnlyList<NamespaceStep> _spaces;
+    private readonly IReadOnlyList<NamespaceStep> _steps;
     private readonly List<StackRequests> _parts;
     private readonly List<StackRequest> _last;
     private readonly DeploymentLog _log;
@@ -17,12 +17,12 @@ internal sealed class StackDeployment
 
     /// <param name="log">gets a line for each request</param>
     /// <param name="last">further requests of <see cref="DeploymentPhases.Finish"/></param>
-    public StackDeployment(IReadOnlyList<NamespaceStep> spaces, TextWriter log, params IEnumerable<StackRequest> last)
+    public StackDeployment(IReadOnlyList<NamespaceStep> steps, TextWriter log, params IEnumerable<StackRequest> last)
     {
-        (_spaces, _last) = (spaces, [.. last]);
-        _parts = [.. spaces.Select(space => new StackRequests(space))];
-        var spaceOf = spaces.Zip(_parts).SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
-        _log = new(log, spaceOf.ToDictionary(), hasHeadings: spaces.Count > 1);
+        (_steps, _last) = (steps, [.. last]);
+        _parts = [.. steps.Select(space => new StackRequests(space))];
+        var spaceOf = steps.Zip(_parts).SelectMany(pair => pair.Second.All, (pair, request) => (request, pair.First));
+        _log = new(log, spaceOf.ToDictionary(), hasHeadings: steps.Count > 1);
     }
 
     /// <inheritdoc cref="DeploymentClient.GetDeploymentBasisAsync"/>
@@ -31,27 +31,27 @@ internal sealed class StackDeployment
     /// <inheritdoc cref="DeploymentDto.BuiltImages"/>
     public IReadOnlyList<string> BuiltImages { get; init; } = [];
 
-    /// <summary>A request that selects no namespace gets that of the enclosing one.</summary>
+    /// <summary>Prefers a run without a namespace, since inner requests that select none inherit this one's.</summary>
     private Invocation Run =>
-        (_spaces.FirstOrDefault(one => one.Existing.Address.Namespace is null) ?? _spaces[0]).Existing;
+        (_steps.FirstOrDefault(ns => ns.Existing.Address.Namespace is null) ?? _steps[0]).Existing;
 
-    private DeploymentDto Header => new() { Stack = _spaces[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
+    private DeploymentDto Header => new() { Stack = _steps[0].Plan.Name, Basis = Basis, BuiltImages = BuiltImages };
 
-    private string Source => _spaces[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
+    private string Source => _steps[0].Plan.IsFromManifests ? "the manifests" : "the Compose files";
 
     /// <summary>Changes nothing in the cluster, and completes <see cref="NamespaceStep.Steps"/>.</summary>
     /// <param name="isPreview">nothing will be sent</param>
     /// <exception cref="CliException">the managers refuse the deployment</exception>
     public async Task ValidateAsync(bool isPreview, CancellationToken ct)
     {
-        var requests = Around(_parts.SelectMany(part => part.All));
-        if (_spaces.Count > 0 && await PlanAsync(requests, isPreview, ct) is { } plan)
+        var requests = WithOuterRequests(_parts.SelectMany(part => part.All));
+        if (_steps.Count > 0 && await PlanAsync(requests, isPreview, ct) is { } plan)
         {
             _ordered = [.. plan.Order.Select(index => requests[index])];
             _parts.ForEach(part => part.ApplyResults());
             return;
         }
-        foreach (var space in _spaces)
+        foreach (var space in _steps)
             space.Steps = await LegacyDeployment.PreviewAsync(space, ct);
     }
 
@@ -61,12 +61,12 @@ internal sealed class StackDeployment
     {
         if (Basis is not null && _ordered is not null && await TrySubmitAsync(submissions, waits, ct))
             return;
-        var requests = _ordered ?? Around(_parts.SelectMany(part => part.All));
-        _stepwise = new(_spaces, requests, _ordered is not null, _log);
+        var requests = _ordered ?? WithOuterRequests(_parts.SelectMany(part => part.All));
+        _stepwise = new(_steps, requests, _ordered is not null, _log);
         await _stepwise.SendAsync(waits, ct);
     }
 
-    /// <returns>null unless the leader carries out the deployment in that namespace</returns>
+    /// <returns>the stack revision; null unless the leader executes the deployment in that namespace</returns>
     public ulong? RevisionIn(NamespaceStep space)
     {
         if (space.Name.Length == 0)
@@ -74,14 +74,14 @@ internal sealed class StackDeployment
         return _revisions.TryGetValue(space.Name, out var number) ? number : null;
     }
 
-    /// <summary>After the deployment has succeeded.</summary>
+    /// <summary>Call this after the deployment has succeeded.</summary>
     public Task FinishAsync(CancellationToken ct)
     {
         _deferred.ForEach(_log.Write);
         return _stepwise?.FinishAsync(ct) ?? Task.CompletedTask;
     }
 
-    private List<StackRequest> Around(IEnumerable<StackRequest> requests) =>
+    private List<StackRequest> WithOuterRequests(IEnumerable<StackRequest> requests) =>
         [.. _parts.Select(part => part.Namespace).OfType<StackRequest>(), .. requests, .. _last];
 
     private async Task<DeploymentPlanDto?> PlanAsync(List<StackRequest> requests, bool isPreview, CancellationToken ct)
@@ -107,7 +107,7 @@ internal sealed class StackDeployment
         var own = new List<StackRequest>();
         foreach (var part in _parts)
             own.AddRange(await part.PrepareSubmissionAsync(ct));
-        var requests = Around(own);
+        var requests = WithOuterRequests(own);
         if (await (submissions?.SendAsync(SubmitAsync, ct) ?? SubmitAsync()) is not { } plan)
         {
             _parts.ForEach(part => part.AbandonSubmission());

@@ -80,7 +80,7 @@ internal static class StackDifferences
         return
         [
             (nameof(spec.DnsName), spec.DnsName!), (nameof(spec.Network), spec.Network!),
-            (nameof(spec.Labels), ShownWords.Labels(spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal))),
+            (nameof(spec.Labels), TextFormat.Labels(spec.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal))),
             (nameof(spec.Services), string.Join(", ", spec.Services!)), (nameof(spec.Ports), string.Join(", ", ports)),
             (nameof(spec.Headless), Word(spec.Headless)), (nameof(spec.PublishNotReady), Word(spec.PublishNotReady)),
             (nameof(spec.BySource), Word(spec.BySource)), (nameof(spec.ExternalName), spec.ExternalName ?? ""),
@@ -94,7 +94,7 @@ internal static class StackDifferences
         if (step.Before is null)
         {
             output.WriteLine($"{Added} service {step.Name}: "
-                + ShownWords.Image(step.Wanted.TaskTemplate?.ContainerSpec?.Image, inFull: false) + Waits(step));
+                + TextFormat.Image(step.Wanted.TaskTemplate?.ContainerSpec?.Image, inFull: false) + Waits(step));
             return;
         }
         if (step.Change is not { } change)

@@ -73,7 +73,7 @@ internal static class StackHistory
         return change switch
         {
             { Action: StackChangeDto.Create, Fields: [{ After: { } image }] } =>
-                [$"+ {subject}: image {ShownWords.Image(image, false)}"],
+                [$"+ {subject}: image {TextFormat.Image(image, false)}"],
             { Action: StackChangeDto.Create } => [$"+ {subject}"],
             { Action: StackChangeDto.Remove } => [$"- {subject}"],
             { Fields: [_, ..] fields } => fields.Select(field => $"~ {subject}: {SpecChanges.Line(field)}"),

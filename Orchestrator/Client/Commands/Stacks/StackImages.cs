@@ -35,7 +35,7 @@ internal static class StackImages
         await PinAsync(step.Wanted, before, when);
         foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? [])
         {
-            var old = before?.Pod?.Containers?.FirstOrDefault(one => one.Name == container.Name);
+            var old = before?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
             await PinAsync(AsService(container), old is null ? null : AsService(old).TaskTemplate, when);
         }
         return step with { RegistryAuth = auth };

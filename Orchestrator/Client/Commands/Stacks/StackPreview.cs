@@ -20,7 +20,7 @@ internal static class StackPreview
         plan = await LegacyAliases.OmitAsync(run, plan, state, ct);
         var steps = StackSteps.Between(plan, state, prunes);
         ServiceUpdateCalls.Warn(run, RenamedData.Check(plan, state, steps));
-        var disabled = state.Services.Select(one => one.Spec.Name!).Where(plan.DisabledServices.Contains);
+        var disabled = state.Services.Select(item => item.Spec.Name!).Where(plan.DisabledServices.Contains);
         foreach (var kept in prunes ? disabled : [])
             run.Error.WriteLine($"Warning: service {kept} is neither updated nor pruned, because its profile is not "
                 + $"enabled. To remove it, run: swarmnet service rm {kept}");

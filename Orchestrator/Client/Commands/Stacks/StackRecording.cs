@@ -10,7 +10,7 @@ internal static class StackRecording
         Invocation run, string stack, IEnumerable<string> otherNamespaces, CancellationToken ct) =>
         SendAsync(run, stack, () => run.Api.BeginStackRevisionAsync(stack, rollbackTo: 0, otherNamespaces, ct));
 
-    /// <summary>Call it also if nothing changed: an interrupted deployment may have lacked only this.</summary>
+    /// <summary>Call this even if nothing changed: an interrupted deployment may have missed only this step.</summary>
     public static Task FinishAsync(Invocation run, string stack, CancellationToken ct) =>
         SendAsync(run, stack, () => run.Api.FinishStackRevisionAsync(stack, rollbackTo: 0, ct));
 

@@ -3,8 +3,8 @@ using Orchestrator.Client.Stacks;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>One write of a deployment.</summary>
-/// <param name="run">in the request's namespace</param>
-/// <param name="send">for <see cref="StepwiseDeployment"/></param>
+/// <param name="run">scoped to the request's namespace</param>
+/// <param name="send">sends the request alone, for a <see cref="StepwiseDeployment"/></param>
 internal sealed class StackRequest(Invocation run, string action, string name, Func<CancellationToken, Task> send)
 {
     public Invocation Run => run;

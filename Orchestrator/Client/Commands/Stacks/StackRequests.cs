@@ -10,10 +10,13 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>Turns the steps of one namespace into requests.</summary>
+/// <summary>
+/// Turns the steps of one namespace into requests, in this order: networks, secrets and configs, services, backup
+/// policies, removals. Parking gives a service interim domains, so that two services can swap theirs.
+/// </summary>
 internal sealed class StackRequests
 {
-    private readonly NamespaceStep _space;
+    private readonly NamespaceStep _ns;
     private readonly FileRequests _secrets;
     private readonly FileRequests _configs;
     private readonly List<StackRequest> _all = [];
@@ -23,7 +26,7 @@ internal sealed class StackRequests
 
     public StackRequests(NamespaceStep space)
     {
-        _space = space;
+        _ns = space;
         _secrets = new FileRequests(space, TaskFileClient.Secret, Steps.Secrets);
         _configs = new FileRequests(space, TaskFileClient.Config, Steps.Configs);
         Namespace = space.IsNew || space.Quota is not null ? WriteNamespace() : null;
@@ -49,7 +52,7 @@ internal sealed class StackRequests
             Add([_services[index]]);
         }
         var backups = new BackupPolicyRequests(space);
-        Add(backups.Writes([.. _all.Where(one => one.Action is "create secret" or "rotate secret"), .. _services]));
+        Add(backups.Writes([.. _all.Where(x => x.Action is "create secret" or "rotate secret"), .. _services]));
         Add(backups.Removals());
         Add(Steps.Removed.Except(replaced).Select(service => RemoveService(service, DeploymentPhases.Prune)));
         Add(Steps.RemovedNames.Select(RemoveName));
@@ -63,12 +66,12 @@ internal sealed class StackRequests
     /// <summary>The requests inside the namespace, in the preferred order.</summary>
     public IReadOnlyList<StackRequest> All => _all;
 
-    private Invocation Run => _space.Run;
+    private Invocation Run => _ns.Run;
 
-    private StackSteps Steps => _space.Steps;
+    private StackSteps Steps => _ns.Steps;
 
     /// <summary>Copies the results of the validation into the steps.</summary>
-    public void ApplyResults() => _space.Steps = Steps with
+    public void ApplyResults() => _ns.Steps = Steps with
     {
         Services =
         [
@@ -107,19 +110,19 @@ internal sealed class StackRequests
 
     private StackRequest WriteNamespace()
     {
-        var run = _space.Existing;
-        var body = new NamespaceDto { Name = _space.Name, Quota = _space.Quota ?? new QuotaDto() };
-        return new(run, _space.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
+        var run = _ns.Existing;
+        var body = new NamespaceDto { Name = _ns.Name, Quota = _ns.Quota ?? new QuotaDto() };
+        return new(run, _ns.IsNew ? "create namespace" : "update namespace", body.Name, SendAsync)
         {
             Subject = $"namespace {body.Name}", Body = body,
-            Lines = [$"{(_space.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
-            Explain = refusal => _space is { IsNew: false, Plan.Name: StackNames.Applied }
+            Lines = [$"{(_ns.IsNew ? "Creating" : "Updating the quota of")} namespace {body.Name}"],
+            Explain = refusal => _ns is { IsNew: false, Plan.Name: StackNames.Applied }
                 ? StackRequest.NeedsAdministrator(refusal)
                 : refusal,
         };
 
         Task SendAsync(CancellationToken ct) =>
-            _space.IsNew ? run.Api.CreateNamespaceAsync(body, ct) : run.Api.UpdateNamespaceAsync(body, ct);
+            _ns.IsNew ? run.Api.CreateNamespaceAsync(body, ct) : run.Api.UpdateNamespaceAsync(body, ct);
     }
 
     private StackRequest CreateNetwork(NetworkCreateDto network)
@@ -127,7 +130,7 @@ internal sealed class StackRequests
         return new(Run, "create network", network.Name!, SendAsync)
         {
             Subject = $"network {network.Name}", Body = network, Lines = [$"Creating network {network.Name}"],
-            Place = _space.Plan.Networks.First(planned => planned.Name == network.Name).Place,
+            Place = _ns.Plan.Networks.First(planned => planned.Name == network.Name).Place,
             Tolerates = CommonNetworks.IsMarked(network.Labels) ? IsCreatedConcurrently : null,
         };
 
@@ -165,7 +168,7 @@ internal sealed class StackRequests
     private IEnumerable<StackRequest> BindPaths()
     {
         if (StackPaths.BindRequest(Run, Steps) is { } body)
-            yield return new(Run, "bind paths", _space.Plan.Name, PreparePathsAsync)
+            yield return new(Run, "bind paths", _ns.Plan.Name, PreparePathsAsync)
             {
                 Subject = "bind mounts", Body = body,
                 Tolerates = refusal => PathClient.IsUnsupported(refusal) || refusal.Status == 403
@@ -205,8 +208,8 @@ internal sealed class StackRequests
         var step = Steps.Services[index];
         var spec = step.Wanted;
         // A rotation also updates a service that is about to drop the file.
-        var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(one =>
-            Earlier("rotate secret", one.SecretNames()).Concat(Earlier("rotate config", one.ConfigNames())));
+        var rotations = new[] { spec, step.Before?.Spec }.OfType<ServiceSpecDto>().SelectMany(x =>
+            Earlier("rotate secret", x.SecretNames()).Concat(Earlier("rotate config", x.ConfigNames())));
         var line = step.Before is null
             ? $"Creating service {step.Name}"
             : $"Updating service {step.Name} (id: {step.Before.Id})";

@@ -61,7 +61,7 @@ internal static class StackRollback
         foreach (var change in isLate[false])
             run.Out.WriteLine(LineOf(change));
         ServiceUpdateCalls.Warn(run, rollback.Warnings);
-        StackDeployment.AnnounceDeferred(run, rollback.Changes.Where(one => one.Deferred).Select(one => one.Name));
+        StackDeployment.AnnounceDeferred(run, rollback.Changes.Where(item => item.Deferred).Select(item => item.Name));
         var exitCode = await WaitAsync(run, stack, rollback, timeout, ct);
         foreach (var change in exitCode == ExitCode.Ok ? isLate[true] : [])
             run.Out.WriteLine(LineOf(change));

@@ -66,7 +66,7 @@ internal sealed record StackState
         Gateway = await RouteClient.GatewayPortsAsync(run, ct),
     };
 
-    /// <param name="other">in a namespace that exists</param>
+    /// <param name="other">scoped to an existing namespace</param>
     public static async Task<StackState> OfNewNamespaceAsync(Invocation other, CancellationToken ct)
     {
         await RequireNamesAsync(other, ct);
@@ -116,7 +116,7 @@ internal sealed record StackState
     {
         var other = ImmutableHashSet.CreateBuilder<string>(StringComparer.Ordinal);
         foreach (var file in planned)
-            if (file.Request is { } wanted && secrets.FirstOrDefault(one => one.Spec.Name == file.Name) is { } secret
+            if (file.Request is { } wanted && secrets.FirstOrDefault(item => item.Spec.Name == file.Name) is { } secret
                 && !await HasAsync(run, secret, wanted, ct))
                 other.Add(file.Name);
         return other.ToImmutable();
@@ -135,10 +135,10 @@ internal sealed record StackState
         // Without the label the secret is not empty, and the daemon takes empty data as omitted.
         if (wanted.Data is { IsEmpty: true } && !FileLabels.AllowsEmpty(secret.Spec.Labels))
             return false;
-        var same = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };
+        var probe = new TaskFileSpecDto { Name = secret.Spec.Name, Labels = secret.Spec.Labels, Data = wanted.Data };
         try
         {
-            await run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, same, ct);
+            await run.Api.UpdateFileAsync(TaskFileClient.Secret, secret, probe, ct);
             return true;
         }
         catch (CliException e) when (e.Code == ErrorCodes.ImmutableField)

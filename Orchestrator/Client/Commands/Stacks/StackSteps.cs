@@ -90,7 +90,7 @@ internal sealed record StackSteps
             Names =
             [
                 .. plan.ServiceNames.Select(name => new ServiceNameStep(
-                    name.Spec, state.Names.FirstOrDefault(one => one.Spec.Name == name.Spec.Name))),
+                    name.Spec, state.Names.FirstOrDefault(x => x.Spec.Name == name.Spec.Name))),
             ],
             Backups =
             [
@@ -111,15 +111,15 @@ internal sealed record StackSteps
     /// <summary>Also removes everything of the stack that the plan does not have.</summary>
     public StackSteps Pruning(StackPlan plan, StackState state)
     {
-        // As in Docker Compose, a profile that is not enabled makes no orphans.
+        // As in Docker Compose, the services of a disabled profile are not orphans.
         var services = plan.Services.Select(service => service.Spec.Name).Concat(plan.DisabledServices)
             .ToHashSet(StringComparer.Ordinal);
         var names = plan.ServiceNames.Select(name => name.Spec.Name).ToHashSet(StringComparer.Ordinal);
         return this with
         {
             Removed =
-                [.. state.Services.Where(one => IsOfStack(one.Spec.Labels) && !services.Contains(one.Spec.Name))],
-            RemovedNames = [.. state.Names.Where(one => IsOfStack(one.Spec.Labels) && !names.Contains(one.Spec.Name))],
+                [.. state.Services.Where(x => IsOfStack(x.Spec.Labels) && !services.Contains(x.Spec.Name))],
+            RemovedNames = [.. state.Names.Where(x => IsOfStack(x.Spec.Labels) && !names.Contains(x.Spec.Name))],
             RemovedSecrets = Dropped(plan.Secrets, state.Secrets),
             RemovedConfigs = Dropped(plan.Configs, state.Configs),
             RemovedBackups = Undeclared(plan, state),
@@ -172,11 +172,11 @@ internal sealed record StackSteps
         {
             (null, _) => FileStepKind.None,
             (_, null) => FileStepKind.Create,
-            ({ } wanted, { } has) when !hasData(has, wanted) || has.Spec.Templating?.Name != wanted.Templating?.Name =>
+            ({ } wanted, { } old) when !hasData(old, wanted) || old.Spec.Templating?.Name != wanted.Templating?.Name =>
                 FileStepKind.Replace,
             // Another owner's object with the same content keeps its labels, so that it outlives the stack.
-            ({ } wanted, { } has) => IsSame(wanted.Labels, has.Spec.Labels)
-                || StackNames.Of(wanted.Labels) != StackNames.Of(has.Spec.Labels)
+            ({ } wanted, { } old) => IsSame(wanted.Labels, old.Spec.Labels)
+                || StackNames.Of(wanted.Labels) != StackNames.Of(old.Spec.Labels)
                 ? FileStepKind.None
                 : FileStepKind.Label,
         });

@@ -1,12 +1,12 @@
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Sends a deployment's requests to the ordinary routes, while a manager is older than version 0.5, or if they exceed
-/// one log entry. They follow from the files and the state, so the same command completes an interrupted deployment.
+/// Sends a deployment's requests one by one, if a manager is older than version 0.5 or they exceed one Raft log entry.
+/// They are derived from the files and the state, so the same command completes an interrupted deployment.
 /// </summary>
 /// <param name="isOrdered">a manager has validated the requests in this order</param>
 internal sealed class StepwiseDeployment(
-    IReadOnlyList<NamespaceStep> spaces, IReadOnlyList<StackRequest> requests, bool isOrdered, DeploymentLog log)
+    IReadOnlyList<NamespaceStep> steps, IReadOnlyList<StackRequest> requests, bool isOrdered, DeploymentLog log)
 {
     private readonly List<StackRequest> _late = [];
     private readonly HashSet<NamespaceStep> _begun = [];
@@ -19,7 +19,7 @@ internal sealed class StepwiseDeployment(
     public async Task SendAsync(bool waits, CancellationToken ct)
     {
         if (waits)
-            _late.AddRange(spaces.SelectMany(LateRemovalsOf));
+            _late.AddRange(steps.SelectMany(LateRemovalsOf));
         var first = requests.Except(_late).ToList();
         if (isOrdered)
             foreach (var request in first)
@@ -30,7 +30,7 @@ internal sealed class StepwiseDeployment(
             await RecordAsync(ct);
     }
 
-    /// <summary>Makes the removals that had to wait for the services.</summary>
+    /// <summary>Sends the removals that had to wait for the services.</summary>
     public async Task FinishAsync(CancellationToken ct)
     {
         foreach (var request in _late)
@@ -49,7 +49,7 @@ internal sealed class StepwiseDeployment(
     {
         var services = space.Steps.Services;
         if (space.Plan.IsFromManifests)
-            return [.. requests.Where(one => !services.IsEmpty && IsFileRemoval(one) && log.SpaceOf(one) == space)];
+            return [.. requests.Where(x => !services.IsEmpty && IsFileRemoval(x) && log.SpaceOf(x) == space)];
         if (!isOrdered || !services.Any(step => step.IsSent || step.Before?.UpdateStatus?.State == "updating"))
             return [];
         var names = LateRemovals.Choose(
@@ -64,7 +64,7 @@ internal sealed class StepwiseDeployment(
 
     private async Task RecordAsync(CancellationToken ct)
     {
-        foreach (var space in spaces)
+        foreach (var space in steps)
             await StackRecording.FinishAsync(space.Run, space.Plan.Name, ct);
     }
 
@@ -72,7 +72,7 @@ internal sealed class StepwiseDeployment(
     {
         if (log.SpaceOf(request) is { } space && _begun.Add(space) && !space.Steps.IsEmpty)
             await StackRecording.BeginAsync(
-                space.Run, space.Plan.Name, spaces.Except([space]).Select(other => other.Name), ct);
+                space.Run, space.Plan.Name, steps.Except([space]).Select(other => other.Name), ct);
         await request.SendAsync(ct);
         log.Write(request);
     }

@@ -12,7 +12,7 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
 
     private TimeSpan _waited;
 
-    /// <summary>What the waits of the submissions have left of the timeout.</summary>
+    /// <summary>The timeout minus the time spent waiting in submissions.</summary>
     public TimeSpan? TimeLeft => timeout > _waited || timeout is null ? timeout - _waited : TimeSpan.Zero;
 
     /// <summary>Reads the stack again if another deployment has changed it meanwhile.</summary>
@@ -30,7 +30,7 @@ internal sealed class Submissions(Invocation run, TimeSpan? timeout)
             }
     }
 
-    /// <summary>Waits while a one-shot service is in the way, and while the managers elect a leader.</summary>
+    /// <summary>Retries while a running one-shot service blocks the change, and during a leader election.</summary>
     public async Task<T> SendAsync<T>(Func<Task<T>> submit, CancellationToken ct)
     {
         var (clock, start) = (run.Context.Clock, run.Context.Clock.GetTimestamp());

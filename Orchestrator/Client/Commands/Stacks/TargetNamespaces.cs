@@ -27,7 +27,7 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
     public static async Task<string> CurrentAsync(Invocation run, CancellationToken ct) => run.Address.Namespace
         ?? ((await run.Api.GetIdentityAsync(null, null, null, ct)).Namespace is { Length: > 0 } own ? own : Default);
 
-    public bool Exists(string name) => known.Any(space => space.Name == name);
+    public bool Exists(string name) => known.Any(ns => ns.Name == name);
 
     public Invocation In(string name) => name == current ? run : run.In(name);
 
@@ -39,12 +39,12 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
             ExitCode.NotFound, $"namespace {name} does not exist, or you have no role in it, so nothing was sent", null,
             $"Add a Namespace object to the manifests, or run: swarmnet namespace create {name}");
 
-    /// <param name="quota">as in a request; null leaves the quota unchanged</param>
+    /// <param name="quota">the quota update, in which -1 removes a limit; null leaves the quota unchanged</param>
     /// <inheritdoc cref="StackPreview.CheckAsync"/>
     public async Task<NamespaceStep> CheckAsync(
         string name, QuotaDto? quota, StackPlan plan, StackState state, StackSteps steps, CancellationToken ct)
     {
-        var stored = known.FirstOrDefault(space => space.Name == name)?.Quota ?? new QuotaDto();
+        var stored = known.FirstOrDefault(ns => ns.Name == name)?.Quota ?? new QuotaDto();
         var change = new QuotaDto
         {
             NanoCpus = Changed(quota?.NanoCpus, stored.NanoCpus),

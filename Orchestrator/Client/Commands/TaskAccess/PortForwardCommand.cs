@@ -26,7 +26,7 @@ internal static class PortForwardCommand
         var ports = run.Arguments.Skip(1).Select(ParsePorts).ToList();
         var task = await TaskAccessClient.FindAsync(run.Api, run.Arguments[0], ct);
         var listeners = new List<PortListener>();
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         try
         {
             foreach (var (local, _) in ports)
@@ -40,10 +40,10 @@ internal static class PortForwardCommand
             Task[] loops =
             [
                 .. listeners.Zip(ports, (listener, port) =>
-                    listener.RunAsync(relay => ForwardAsync(run, port.Remote, relay, life.Token), life.Token)),
+                    listener.RunAsync(relay => ForwardAsync(run, port.Remote, relay, lifetime.Token), lifetime.Token)),
             ];
             await Task.WhenAny(loops);
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await Task.WhenAll(loops);
             return ExitCode.Ok;
         }

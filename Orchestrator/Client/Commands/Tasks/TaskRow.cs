@@ -8,7 +8,7 @@ namespace Orchestrator.Client.Commands.Tasks;
 internal sealed record TaskRow(TaskDto Task, string Service, string Node, bool Previous)
 {
     /// <summary><c>web.3</c>, or <c>web.NODEID</c> for a service that runs on each node.</summary>
-    public string Name => $"{Service}.{ShownWords.Slot(Task) ?? Task.NodeId}";
+    public string Name => $"{Service}.{TextFormat.Slot(Task) ?? Task.NodeId}";
 }
 
 internal static class TaskRows
@@ -23,7 +23,7 @@ internal static class TaskRows
         if (run.IsOn("--quiet"))
         {
             foreach (var row in rows)
-                run.Out.WriteLine(ShownWords.Id(row.Task.Id, run.IsOn("--no-trunc")));
+                run.Out.WriteLine(TextFormat.Id(row.Task.Id, run.IsOn("--no-trunc")));
             return;
         }
         var format = run.Text("--format");
@@ -44,18 +44,18 @@ internal static class TaskRows
     /// <param name="indent">mark earlier tasks of a slot, which only makes sense under the newest</param>
     private static Column<TaskRow>[] Columns(DateTimeOffset now, bool inFull, bool indent) =>
     [
-        new("ID", "ID", row => ShownWords.Id(row.Task.Id, inFull)),
+        new("ID", "ID", row => TextFormat.Id(row.Task.Id, inFull)),
         new("Name", "NAME", row => indent && row.Previous ? @" \_ " + row.Name : row.Name),
-        new("Image", "IMAGE", row => ShownWords.Image(row.Task.Spec.ContainerSpec?.Image, inFull)),
+        new("Image", "IMAGE", row => TextFormat.Image(row.Task.Spec.ContainerSpec?.Image, inFull)),
         new("Node", "NODE", row => row.Node),
-        new("DesiredState", "DESIRED STATE", row => ShownWords.Capitalize(row.Task.DesiredState)),
+        new("DesiredState", "DESIRED STATE", row => TextFormat.Capitalize(row.Task.DesiredState)),
         new("CurrentState", "CURRENT STATE", row => CurrentState(row.Task.Status, now)),
         new("Error", "ERROR", row => Error(row, inFull)),
-        new("Ports", "PORTS", row => ShownPorts.OfTask(row.Task.Status.PortStatus.Ports)),
+        new("Ports", "PORTS", row => PortFormat.OfTask(row.Task.Status.PortStatus.Ports)),
         new("Addresses", "ADDRESSES", row => string.Join(", ", (row.Task.NetworksAttachments ?? []).Select(
             network => $"{string.Join(' ', network.Addresses ?? [])} on {network.Network.Spec.Name}"))),
         new("Service", "SERVICE", row => row.Service),
-        new("Slot", "SLOT", row => ShownWords.Slot(row.Task) ?? "0"),
+        new("Slot", "SLOT", row => TextFormat.Slot(row.Task) ?? "0"),
         new("Age", "AGE", row => Ages.Describe(now - row.Task.CreatedAt)),
         new("CreatedAt", "CREATED AT", row =>
             row.Task.CreatedAt.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)),
@@ -64,7 +64,7 @@ internal static class TaskRows
         new(
             "ContainerID",
             "CONTAINER ID",
-            row => ShownWords.Id(row.Task.Status.ContainerStatus?.ContainerId ?? "", inFull)),
+            row => TextFormat.Id(row.Task.Status.ContainerStatus?.ContainerId ?? "", inFull)),
         new("Containers", "CONTAINERS", row => string.Join(", ", (row.Task.Status.Containers ?? []).Select(Describe))),
         new("Role", "ROLE", row => row.Task.Status.Primary == true ? "primary" : ""),
     ];
@@ -78,10 +78,10 @@ internal static class TaskRows
     } + container.Restarts switch { 0 => "", 1 => " (1 restart)", var count => $" ({count} restarts)" };
 
     private static string CurrentState(TaskStatusDto status, DateTimeOffset now) =>
-        $"{ShownWords.Capitalize(status.State)} {Ages.Ago(status.Timestamp, now)}".TrimEnd();
+        $"{TextFormat.Capitalize(status.State)} {Ages.Ago(status.Timestamp, now)}".TrimEnd();
 
     /// <summary>The error of a slot's newest task is shown in full. Older errors are truncated.</summary>
     private static string Error(TaskRow row, bool inFull) => row.Task.Status.Err is { Length: > 0 } error
-        ? $"\"{(row.Previous && !inFull ? ShownWords.Truncate(error, HistoryErrorLength) : error)}\""
+        ? $"\"{(row.Previous && !inFull ? TextFormat.Truncate(error, HistoryErrorLength) : error)}\""
         : "";
 }

@@ -75,31 +75,31 @@ internal static class RecommendCommand
     {
         var table = new TextTable();
         table.Add("SERVICE", "DATA", "RESOURCE", "P90", "PEAK", "RESERVATION", "LIMIT");
-        foreach (var one in proposals)
+        foreach (var rec in proposals)
         {
             Add("cpu", amounts => amounts.NanoCpus, Amounts.OfCpus);
             Add("memory", amounts => amounts.MemoryBytes, Amounts.OfBytes);
 
             void Add(string resource, Func<AmountsDto, long> of, Func<long, string> text)
             {
-                var (now, next, hasData) = (one.Current, one.Proposed ?? one.Current, one.ObservedSeconds > 0);
+                var (now, next, hasData) = (rec.Current, rec.Proposed ?? rec.Current, rec.ObservedSeconds > 0);
                 table.Add(
-                    one.Name, DurationOf(one.ObservedSeconds), resource,
-                    hasData ? text(of(one.Typical)) : "--", hasData ? text(of(one.Peak)) : "--",
+                    rec.Name, DurationOf(rec.ObservedSeconds), resource,
+                    hasData ? text(of(rec.Typical)) : "--", hasData ? text(of(rec.Peak)) : "--",
                     Change(of(now.Reservations), of(next.Reservations), text),
                     Change(of(now.Limits), of(next.Limits), text));
             }
         }
         table.WriteTo(output);
-        string[] notes = [.. proposals.SelectMany(one => NotesOf(one).Select(note => $"{one.Name}: {note}"))];
+        string[] notes = [.. proposals.SelectMany(rec => NotesOf(rec).Select(note => $"{rec.Name}: {note}"))];
         if (notes.Length > 0)
             output.WriteLine();
         foreach (var note in notes)
             output.WriteLine(note);
     }
 
-    private static IEnumerable<string> NotesOf(RecommendationDto one) =>
-        one is { Proposed: not null, Obstacle: { } why } ? one.Notes.Append($"Cannot be applied: {why}.") : one.Notes;
+    private static IEnumerable<string> NotesOf(RecommendationDto rec) =>
+        rec is { Proposed: not null, Obstacle: { } why } ? rec.Notes.Append($"Cannot be applied: {why}.") : rec.Notes;
 
     private static string DurationOf(long seconds) => seconds switch
     {
@@ -116,29 +116,29 @@ internal static class RecommendCommand
         Invocation run, List<ServiceDto> services, List<RecommendationDto> proposals, CancellationToken ct)
     {
         await run.Out.FlushAsync(ct);
-        foreach (var one in proposals.Where(one => one.Proposed != one.Current))
-            if (one.Obstacle is { } why)
-                throw new CliException(ExitCode.Failed, $"no service was updated: for {one.Name}, {why}");
-            else if (one.Provisional && !run.IsOn("--force"))
+        foreach (var rec in proposals.Where(rec => rec.Proposed != rec.Current))
+            if (rec.Obstacle is { } why)
+                throw new CliException(ExitCode.Failed, $"no service was updated: for {rec.Name}, {why}");
+            else if (rec.Provisional && !run.IsOn("--force"))
                 throw new CliException(
-                    ExitCode.Failed, $"no service was updated: {one.Name} has less than a day of data", null,
+                    ExitCode.Failed, $"no service was updated: {rec.Name} has less than a day of data", null,
                     "Wait for more data, or add --force.");
         run.Out.WriteLine();
-        foreach (var one in proposals)
+        foreach (var rec in proposals)
         {
-            if (one.Proposed == one.Current)
+            if (rec.Proposed == rec.Current)
             {
-                run.Out.WriteLine($"{one.Name} is unchanged");
+                run.Out.WriteLine($"{rec.Name} is unchanged");
                 continue;
             }
-            var service = services.First(service => service.Id == one.ServiceId);
-            Set(service.Spec, one.Proposed!);
+            var service = services.First(service => service.Id == rec.ServiceId);
+            Set(service.Spec, rec.Proposed!);
             await ServiceUpdateCalls.UpdateAsync(run, service, rollback: false, auth: null, ct);
-            run.Out.WriteLine($"{one.Name} updated");
+            run.Out.WriteLine($"{rec.Name} updated");
             if (service.Spec.Labels is { } labels
                 && (labels.ContainsKey(StackLabels.Namespace) || labels.ContainsKey(AppliedLabels.Origin)))
                 run.Error.WriteLine(
-                    $"Warning: copy the values into the file that defines {one.Name}, or its next deploy resets them");
+                    $"Warning: copy the values into the file that defines {rec.Name}, or its next deploy resets them");
             var exitCode = await ConvergenceOptions.WatchAsync(run, service.Id, isRollback: false, ct);
             if (exitCode != ExitCode.Ok)
                 return exitCode;

@@ -141,8 +141,8 @@ internal static class TopCommand
     private static IReadOnlyList<UsageRow> RowsOf(string subject, UsageDto before, UsageDto now, string? container)
     {
         var samples = subject == Containers
-            ? new UseRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, container))
-            : new UseRows(before, now);
+            ? new UsageRows(ContainerUsageRows.Of(before, null), ContainerUsageRows.Of(now, container))
+            : new UsageRows(before, now);
         var rows = subject switch
         {
             Nodes => samples.OfNodes(),

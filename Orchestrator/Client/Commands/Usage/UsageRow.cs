@@ -2,19 +2,18 @@ using System.Globalization;
 
 namespace Orchestrator.Client.Commands.Usage;
 
-/// <summary>What a task uses, or all tasks of a service or a node together.</summary>
-/// <param name="Name">of the task, the service or the node</param>
-/// <param name="Nodes">the hosts it runs on, or the host itself</param>
-/// <param name="Limit">0: some task may use all</param>
+/// <summary>The resource usage of a task, or the total of a service or a node.</summary>
+/// <param name="Nodes">the hosts that run the tasks, or the node itself</param>
+/// <param name="Limit">0 if any task is unlimited</param>
 internal sealed record UsageRow(
     string Name, IReadOnlyList<string> Nodes, int Tasks, AmountsDto Reserved, AmountsDto Limit)
 {
     private const string Unknown = "--";
 
-    /// <summary>Share of one core, in hundredths; null: not known.</summary>
+    /// <summary>Percent of one core; null if unknown.</summary>
     public double? CpuPercent { get; init; }
 
-    /// <summary>Sums of what is known; null when nothing is.</summary>
+    /// <summary>The sum of the available readings; null if there are none.</summary>
     public TaskReadingDto? Use { get; init; }
 
     public string Node => string.Join(",", Nodes);
@@ -44,8 +43,8 @@ internal sealed record UsageRow(
         : $"{Amounts.OfBytes(first ?? 0)} / {Amounts.OfBytes(second ?? 0)}";
 }
 
-/// <summary>Makes rows of two looks at the cluster, the second of which counts.</summary>
-internal sealed class UseRows(UsageDto before, UsageDto now)
+/// <summary>Builds rows from two usage samples. The earlier one is only used to compute the CPU rate.</summary>
+internal sealed class UsageRows(UsageDto before, UsageDto now)
 {
     private readonly Dictionary<string, TaskReadingDto?> _before =
         before.Tasks.ToDictionary(task => task.Id, task => task.Use, StringComparer.Ordinal);
@@ -59,7 +58,7 @@ internal sealed class UseRows(UsageDto before, UsageDto now)
         .GroupBy(task => task.Service, StringComparer.Ordinal)
         .Select(tasks => Row(tasks.Key, [.. tasks], LimitOf([.. tasks])));
 
-    /// <summary>The limit of a node is what it has.</summary>
+    /// <summary>A node's limit is its capacity.</summary>
     public IEnumerable<UsageRow> OfNodes()
     {
         var tasks = now.Tasks.ToLookup(task => task.NodeId, StringComparer.Ordinal);
@@ -88,14 +87,14 @@ internal sealed class UseRows(UsageDto before, UsageDto now)
         };
     }
 
-    /// <summary>Where one task has no limit, all together have none.</summary>
+    /// <summary>The total is unlimited if any task is.</summary>
     private static AmountsDto LimitOf(IReadOnlyList<TaskUsageDto> tasks) => new()
     {
         NanoCpus = tasks.All(task => task.Limit.NanoCpus > 0) ? tasks.Sum(task => task.Limit.NanoCpus) : 0,
         MemoryBytes = tasks.All(task => task.Limit.MemoryBytes > 0) ? tasks.Sum(task => task.Limit.MemoryBytes) : 0,
     };
 
-    /// <returns>null for a task that was not seen twice</returns>
+    /// <returns>null unless the task is in both samples</returns>
     private double? PercentOf(TaskUsageDto task)
     {
         if (task.Use is not { } use || _before.GetValueOrDefault(task.Id) is not { } earlier)
@@ -114,7 +113,7 @@ internal sealed class UseRows(UsageDto before, UsageDto now)
         SentBytes = Sum(readings.Select(reading => reading.SentBytes)),
     };
 
-    /// <returns>null when nothing is known; Sum alone would say 0</returns>
+    /// <returns>null if all values are null, where LINQ's Sum would return 0</returns>
     private static T? Sum<T>(IEnumerable<T?> values)
         where T : struct, System.Numerics.INumber<T>
     {

@@ -69,8 +69,8 @@ internal sealed class MoveWatcher(Invocation run)
 
     /// <summary>A move that failed may have been followed by one to another node.</summary>
     public static bool HaveAllMoved(IEnumerable<VolumeMoveDto> moves) => moves
-        .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(one => one.Volume)
-        .All(tries => tries.Any(one => one.Phase == VolumeMoveDto.Completed));
+        .SelectMany(move => move.Volumes, (move, volume) => (Volume: volume, move.Phase)).GroupBy(item => item.Volume)
+        .All(attempts => attempts.Any(item => item.Phase == VolumeMoveDto.Completed));
 
     private Poller NewPoller() => new(run.Context.Clock, PollInterval, _printer.Note)
     {

@@ -24,7 +24,7 @@ internal static class PathClient
         }
     }
 
-    /// <returns>nothing if the caller may not mount the paths, or before version 0.5</returns>
+    /// <returns>empty if the caller may not mount the paths, or before version 0.5</returns>
     public static async Task<PathNodesDto> FindPathsAsync(
         this ApiClient api, IEnumerable<string> paths, CancellationToken ct)
     {

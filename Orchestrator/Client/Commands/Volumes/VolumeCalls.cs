@@ -21,7 +21,7 @@ internal static class VolumeCalls
         }
     }
 
-    /// <param name="copies">that are stale, or about to be</param>
+    /// <param name="copies">copies that are stale or about to become stale</param>
     public static string OlderNodeWarnings(IEnumerable<VolumeCopyDto> copies) => string.Concat(
         copies.Select(copy => copy.OlderNodeWarning).OfType<string>().Distinct().Select(text => $"Warning: {text}.\n"));
 }

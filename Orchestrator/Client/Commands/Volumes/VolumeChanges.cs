@@ -70,8 +70,8 @@ internal static class VolumeChanges
         if (run.Has("--copy"))
             throw CliException.Usage($"--copy selects a Docker volume, so it does not apply to the path {path}");
         var bound = await run.Api.ResetPathAsync(Path.GetFullPath(path, run.Context.Folder), run.Text("--node"), ct);
-        foreach (var one in bound.Paths)
-            run.Error.WriteLine($"Path {one.Source} of service {one.Service} is bound to node {one.Node}");
+        foreach (var item in bound.Paths)
+            run.Error.WriteLine($"Path {item.Source} of service {item.Service} is bound to node {item.Node}");
         run.Out.WriteLine(path);
     }
 

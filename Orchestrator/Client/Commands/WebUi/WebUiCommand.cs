@@ -55,16 +55,16 @@ internal static class WebUiCommand
 
     private static async Task OpenAsync(Invocation run, CancellationToken ct)
     {
-        var looksOnly = run.IsOn("--read-only");
+        var isReadOnly = run.IsOn("--read-only");
         var token = await run.Api.CreateTokenAsync(new PageTokenRequestDto
         {
             Seconds = run.Parse("--for", ParseSeconds) ?? 0,
-            LooksOnly = looksOnly,
+            LooksOnly = isReadOnly,
         }, ct);
         var address = token.Address!;
-        var isOpen = run.Context.OutIsTerminal && !run.IsOn("--no-open") && run.Context.OpenPage(address);
+        var isOpen = run.Context.OutIsTerminal && !run.IsOn("--no-open") && run.Context.OpenInBrowser(address);
         run.Error.WriteLine($"{(isOpen ? "Opening" : "Open")} this URL in a browser. Anyone with the URL "
-            + $"can {(looksOnly ? "view" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
+            + $"can {(isReadOnly ? "view" : "change")} the cluster until {token.ExpiresAt:yyyy-MM-dd HH:mm} UTC:");
         run.Error.WriteLine();
         await run.Error.FlushAsync(ct);
         run.Out.WriteLine(address);
@@ -72,18 +72,18 @@ internal static class WebUiCommand
         if (token.Fingerprint is { } fingerprint)
             run.Error.WriteLine(
                 $"\nThe browser will warn about an untrusted certificate. SHA-256 fingerprint:\n{fingerprint}");
-        if (IsFarAway(run, address) is { } port)
+        if (PortToForward(run, address) is { } port)
             run.Error.WriteLine($"\nThe web UI listens on localhost only. On your own machine, first run:\n"
                 + $"    ssh -L {port}:127.0.0.1:{port} {run.Context.SshDestination()}");
     }
 
-    /// <summary>The API takes 0 for the usual time.</summary>
+    /// <summary>Rejects 0, which the API would treat as the default lifetime.</summary>
     public static long ParseSeconds(string text) =>
         DurationSyntax.ParseNanoseconds(text) / 1_000_000_000 is > 0 and var seconds
             ? seconds : throw new FormatException("the lifetime must be at least 1s");
 
-    /// <returns>the port, when whoever asks sits at another host than the one that is served</returns>
-    private static string? IsFarAway(Invocation run, string address) =>
+    /// <returns>the port to forward if the user is in an SSH session and the URL is loopback; otherwise null</returns>
+    private static string? PortToForward(Invocation run, string address) =>
         !string.IsNullOrEmpty(run.Context.Variable("SSH_CONNECTION"))
             && new Uri(address) is { IsLoopback: true } uri ? Invariantly.Text((ulong)uri.Port) : null;
 }

@@ -2,7 +2,7 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
-/// <summary>Shows and removes hooks for events.</summary>
+/// <summary><c>webhook inspect</c> and <c>webhook rm</c>.</summary>
 internal static class EventWebhookCommands
 {
     public static CliCommand BuildInspect() => new(

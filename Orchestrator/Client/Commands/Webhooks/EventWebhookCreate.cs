@@ -62,15 +62,15 @@ internal static class EventWebhookCreate
         if (request.Payload == "slack" || request.Nats is not null
             || url.ToLowerInvariant().Split("://")[0] is "nats" or "tls" or "plugin")
             await run.Api.RequireFormatAsync(TargetsFormat, "webhooks for NATS, Slack and plugins", ct);
-        var answer = await run.Api.CreateEventWebhookAsync(request, ct);
-        if (answer.Secret is null)
+        var response = await run.Api.CreateEventWebhookAsync(request, ct);
+        if (response.Secret is null)
         {
-            run.Out.WriteLine(answer.Id);
+            run.Out.WriteLine(response.Id);
             return ExitCode.Ok;
         }
         run.Error.WriteLine("The receiver uses this secret to verify request signatures. It is shown only once:");
         await run.Error.FlushAsync(ct);
-        run.Out.WriteLine(answer.Secret);
+        run.Out.WriteLine(response.Secret);
         return ExitCode.Ok;
     }
 

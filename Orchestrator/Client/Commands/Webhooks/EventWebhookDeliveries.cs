@@ -3,7 +3,7 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
-/// <summary>What became of events on their way to a hook's address, and sending them once more.</summary>
+/// <summary>Shows the delivery status of a webhook's events, and redelivers them.</summary>
 internal static class EventWebhookDeliveries
 {
     public static CliCommand Build() => new(
@@ -44,20 +44,20 @@ internal static class EventWebhookDeliveries
     {
         var table = new TextTable();
         table.Add("PLACE", "EVENT", "OBJECT", "STATE", "TRIES", "LAST TRY", "ANSWER");
-        foreach (var one in all)
+        foreach (var item in all)
             table.Add(
-                one.Place, one.Event, one.Subject, StateOf(one, run.Now),
-                one.Tries.ToString(CultureInfo.InvariantCulture), Ages.Ago(one.LastTry, run.Now), AnswerOf(one));
+                item.Place, item.Event, item.Subject, StateOf(item, run.Now),
+                item.Tries.ToString(CultureInfo.InvariantCulture), Ages.Ago(item.LastTry, run.Now), ResponseOf(item));
         table.WriteTo(run.Out);
     }
 
-    private static string StateOf(HookDeliveryDto one, DateTimeOffset now) => one.NextTry is { } next
-        ? $"{one.State}, again in {Ages.Describe(next - now).ToLowerInvariant()}"
-        : one.State;
+    private static string StateOf(HookDeliveryDto item, DateTimeOffset now) => item.NextTry is { } next
+        ? $"{item.State}, again in {Ages.Describe(next - now).ToLowerInvariant()}"
+        : item.State;
 
-    private static string AnswerOf(HookDeliveryDto one) => string.Join(": ", new[]
+    private static string ResponseOf(HookDeliveryDto item) => string.Join(": ", new[]
     {
-        one.Status?.ToString(CultureInfo.InvariantCulture), one.Error,
+        item.Status?.ToString(CultureInfo.InvariantCulture), item.Error,
     }.OfType<string>());
 
     private static async Task<int> RedeliverAsync(Invocation run, CancellationToken ct)

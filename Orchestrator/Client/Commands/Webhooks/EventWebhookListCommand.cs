@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Webhooks;
 
 internal static class EventWebhookListCommand
 {
-    private static readonly string[] Shown = ["Name", "Events", "Url", "State"];
+    private static readonly string[] DefaultColumns = ["Name", "Events", "Url", "State"];
 
     public static CliCommand Build() => new("webhook ls", "List event webhooks and their delivery status.", RunAsync)
     {
@@ -16,7 +16,7 @@ internal static class EventWebhookListCommand
     {
         var hooks = (await run.Api.ListEventWebhooksAsync(ct))
             .OrderBy(hook => hook.Spec.Name, NaturalOrder.Instance).ToList();
-        new ListView<HookDto>(Columns(run.Now), Shown)
+        new ListView<HookDto>(Columns(run.Now), DefaultColumns)
             .Write(run, hooks, hook => hook.Id);
         return ExitCode.Ok;
     }

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Kubernetes.Schema;
 
 /// <summary>A value of a manifest, which may be absent. Its type was checked by <see cref="SchemaCheck"/>.</summary>
 /// <param name="owner">the kind and name of the object</param>
-/// <param name="place">of the value, or of the nearest parent that exists</param>
+/// <param name="place">the source location of the value, or of the nearest parent that exists</param>
 internal sealed class Field(YamlValue? value, ComposePlace place, string owner, string path, ManifestProblems problems)
 {
     public YamlValue? Value => value;
@@ -31,7 +31,7 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
 
     public string[] Texts => [.. Items.Select(item => item.Text ?? "")];
 
-    /// <summary>Reading them does not count as translating them.</summary>
+    /// <summary>Unlike the indexer, does not mark the fields as translated.</summary>
     public IEnumerable<(string Key, Field Field)> Entries =>
         ((value as YamlMap)?.Entries ?? []).Select(entry => (entry.Key, Child(entry.Key, entry)));
 
@@ -69,7 +69,7 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
         _ => null,
     };
 
-    /// <summary>A part of this value, whose problems are reported here.</summary>
+    /// <summary>Wraps a substring of this value, so that its problems are reported at this field.</summary>
     public Field WithText(string text) => new(new YamlText(text, true, place), place, owner, path, problems);
 
     public void Error(string text) => problems.Error(place, Subject, text);

@@ -11,14 +11,14 @@ internal enum FieldSupport
     Refused,
 }
 
-/// <summary>What happens to one field of a Kubernetes type.</summary>
+/// <summary>How one field of a Kubernetes type is handled.</summary>
 /// <param name="Name">several names that share the rule are separated by commas</param>
 /// <param name="Note">for the manual, and the text of the warning or error</param>
 internal sealed record FieldRule(string Name, FieldSupport Support, string Note)
 {
     /// <summary>
-    /// Of a translated field: <c>text</c>, <c>int</c>, <c>bool</c>, <c>map</c>, the words <c>A|B</c>, the name of a
-    /// type, or a list <c>[T]</c>.
+    /// The type of a translated field: <c>text</c>, <c>int</c>, <c>bool</c>, <c>map</c>, an enumeration <c>A|B</c>, a
+    /// type name, or a list <c>[T]</c>.
     /// </summary>
     public string Type { get; init; } = "";
 
@@ -52,7 +52,7 @@ internal sealed class TypeRules(string name, params FieldRule[] rules)
         .ToDictionary(StringComparer.Ordinal);
 }
 
-/// <summary>What happens to the objects of a kind.</summary>
+/// <summary>How the objects of a kind are handled.</summary>
 /// <param name="Name">several kinds that share the rule are separated by commas</param>
-/// <param name="Versions">of a translated kind, the current one first</param>
+/// <param name="Versions">the supported API versions of a translated kind, the current one first</param>
 internal sealed record KindRule(string Name, FieldSupport Support, string Note, params string[] Versions);

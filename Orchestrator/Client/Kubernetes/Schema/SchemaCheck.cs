@@ -77,7 +77,7 @@ internal static class SchemaCheck
         }
         else if (Expected(field, type) is { } expected)
         {
-            // The text of a value may be a secret, so only wrong words and numbers are quoted.
+            // A string may be a secret, so only invalid enumeration values, booleans and numbers are quoted.
             field.Error($"expected {expected}" + (field.Text is { } text ? $", not \"{Shown.Short(text)}\"" : ""));
         }
     }

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Turns NetworkPolicies into allow-lists. A list may allow less than the policy, but never more.</summary>
+/// <summary>Translates NetworkPolicies into allow-lists, which may allow less than a policy, but never more.</summary>
 internal static class AllowLists
 {
     private const string Anyone = CallerName.Anyone;
@@ -46,7 +46,7 @@ internal static class AllowLists
         {
             var (peers, ports) = (rule["from"].Items, rule["ports"].Items);
             string[] callers = peers.Length == 0 ? [Anyone] : [.. peers.SelectMany(peer => Callers(peer, set))];
-            string[] suffixes = ports.Length == 0 ? [""] : [.. ports.SelectMany(port => Suffixes(port, workload))];
+            string[] suffixes = ports.Length == 0 ? [""] : [.. ports.SelectMany(port => PortSuffixes(port, workload))];
             allowed.UnionWith(callers.SelectMany(caller => suffixes.Select(suffix => caller + suffix)));
         }
         if (allowed.Contains(Anyone))
@@ -87,7 +87,7 @@ internal static class AllowLists
         return [.. callers.Select(caller => caller.ServiceName)];
     }
 
-    private static string[] Suffixes(Field rule, Workload workload)
+    private static string[] PortSuffixes(Field rule, Workload workload)
     {
         var (port, end, protocol) = (rule["port"], rule["endPort"], PortNumbers.Protocol(rule));
         if (port.Text is null)

@@ -5,7 +5,7 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>The backup policies in the annotations of a namespace's claims and claim templates.</summary>
+/// <summary>Reads backup policies from the annotations of PersistentVolumeClaims and volumeClaimTemplates.</summary>
 internal sealed class ClaimBackups(ObjectSet set, KeyFiles files)
 {
     private const string Name = BackupSection.Annotation;

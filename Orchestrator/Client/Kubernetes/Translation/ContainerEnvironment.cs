@@ -21,20 +21,20 @@ internal sealed class ContainerEnvironment(Workload workload, Field container, O
         foreach (var variable in container["env"].Items)
             Add(variable);
 
-        var probed = container.Entries.Where(entry => entry.Key.EndsWith("Probe", StringComparison.Ordinal))
+        var probeCommands = container.Entries.Where(entry => entry.Key.EndsWith("Probe", StringComparison.Ordinal))
             .SelectMany(entry => entry.Field["exec"]["command"].Texts);
-        var expands = _variables.Values.Where(one => one.Expands).Select(one => one.Text!)
-            .Concat(spec.Command ?? []).Concat(spec.Args ?? []).Concat(probed)
+        var expands = _variables.Values.Where(definition => definition.Expands).Select(definition => definition.Text!)
+            .Concat(spec.Command ?? []).Concat(spec.Args ?? []).Concat(probeCommands)
             .Any(text => text.Contains("$(", StringComparison.Ordinal)
                 || text.Contains("$$", StringComparison.Ordinal));
         options.Set(ContainerOptions.ExpandsVariables, expands ? "true" : null, container);
-        var plain = new List<string>();
+        var literals = new List<string>();
         foreach (var (name, variable) in _variables)
             if (variable.File is { } file)
                 references.Add(file, PodNames.VariableTarget + name, FileMode);
             else
-                plain.Add($"{name}={(expands ? variable.Escaped : variable.Text)}");
-        spec.Env = plain.Count > 0 ? plain : null;
+                literals.Add($"{name}={(expands ? variable.Escaped : variable.Text)}");
+        spec.Env = literals.Count > 0 ? literals : null;
     }
 
     private static bool IsName(string name) => name.All(c => c is > ' ' and <= '~' and not ('=' or '{' or '/'));

@@ -30,8 +30,8 @@ internal static class ContainerProbes
         (Or(probe["initialDelaySeconds"], 0), Or(probe["periodSeconds"], 10), Or(probe["timeoutSeconds"], 1),
             Or(probe["failureThreshold"], 3));
 
-    /// <summary>Kubernetes takes 0 for an absent value.</summary>
-    private static long Or(Field field, long absent) => field.Number is > 0 and var number ? number : absent;
+    /// <summary>Kubernetes treats 0 as an absent value.</summary>
+    private static long Or(Field field, long fallback) => field.Number is > 0 and var number ? number : fallback;
 
     private static void Add(string name, Field probe, Field container, OptionSet options, long startPeriod)
     {

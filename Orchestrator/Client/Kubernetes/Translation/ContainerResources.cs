@@ -29,13 +29,13 @@ internal static class ContainerResources
         {
             Limits = new()
             {
-                NanoCpus = Raise(cpuLimit, MinCpuLimit),
-                MemoryBytes = Raise(memoryLimit, MinMemoryLimit),
+                NanoCpus = AtLeast(cpuLimit, MinCpuLimit),
+                MemoryBytes = AtLeast(memoryLimit, MinMemoryLimit),
             },
             Reservations = new()
             {
-                NanoCpus = Raise(cpu, MinReservedCpu),
-                MemoryBytes = Raise(memory, MinReservedMemory),
+                NanoCpus = AtLeast(cpu, MinReservedCpu),
+                MemoryBytes = AtLeast(memory, MinReservedMemory),
                 GenericResources = gpus == 0 ? null
                     : [new() { DiscreteResourceSpec = new() { Kind = "gpu", Value = gpus } }],
             },
@@ -57,5 +57,5 @@ internal static class ContainerResources
         return (least, most);
     }
 
-    private static long Raise(long value, long least) => value == 0 ? 0 : Math.Max(value, least);
+    private static long AtLeast(long value, long least) => value == 0 ? 0 : Math.Max(value, least);
 }

@@ -7,7 +7,7 @@ namespace Orchestrator.Client.Kubernetes.Translation;
 /// <summary>The security context of a container, which overrides that of its pod.</summary>
 internal static class ContainerSecurity
 {
-    public static void Apply(Field own, Field pod, ContainerSpecDto spec, OptionSet options)
+    public static void Apply(Field context, Field pod, ContainerSpecDto spec, OptionSet options)
     {
         var (user, group) = (Inherited("runAsUser").Number, Inherited("runAsGroup").Number);
         if ((user ?? group) is not null)
@@ -16,22 +16,22 @@ internal static class ContainerSecurity
         if (user == 0 && Inherited("runAsNonRoot").IsOn)
             Inherited("runAsUser").Error("0 contradicts runAsNonRoot");
         if (pod["supplementalGroups"].Items is [_, ..] groups)
-            spec.Groups = [.. groups.Select(one => one.Number!.Value.ToString(CultureInfo.InvariantCulture))];
-        spec.ReadOnly = own["readOnlyRootFilesystem"].IsOn;
-        spec.CapabilityAdd = Capabilities(own["capabilities"]["add"]);
-        spec.CapabilityDrop = Capabilities(own["capabilities"]["drop"]);
-        options.Switch(ServiceOptions.Privileged, own["privileged"]);
-        if (own["privileged"].IsOn)
-            own["privileged"].Warn("tasks run only on nodes whose daemon has --allow-host-access privileged");
+            spec.Groups = [.. groups.Select(gid => gid.Number!.Value.ToString(CultureInfo.InvariantCulture))];
+        spec.ReadOnly = context["readOnlyRootFilesystem"].IsOn;
+        spec.CapabilityAdd = Capabilities(context["capabilities"]["add"]);
+        spec.CapabilityDrop = Capabilities(context["capabilities"]["drop"]);
+        options.Switch(ServiceOptions.Privileged, context["privileged"]);
+        if (context["privileged"].IsOn)
+            context["privileged"].Warn("tasks run only on nodes whose daemon has --allow-host-access privileged");
         var privileges = new PrivilegesDto
         {
-            NoNewPrivileges = own["allowPrivilegeEscalation"].Flag == false,
+            NoNewPrivileges = context["allowPrivilegeEscalation"].Flag == false,
             Seccomp = Seccomp(Inherited("seccompProfile")),
             AppArmor = AppArmor(Inherited("appArmorProfile"), options),
             SeLinuxContext = SeLinux(Inherited("seLinuxOptions")),
         };
         // As in Kubernetes, a privileged container is not confined by any profile.
-        if (own["privileged"].IsOn)
+        if (context["privileged"].IsOn)
         {
             (privileges.Seccomp, privileges.AppArmor, privileges.SeLinuxContext) = (null, null, null);
             options.Labels.Remove(ServiceOptions.AppArmorProfile.Label);
@@ -45,7 +45,7 @@ internal static class ContainerSecurity
             // Kubernetes ignores an overridden value too, so it needs no warning.
             foreach (var (name, _) in shared.Entries)
                 _ = shared[name];
-            return own[key].Exists ? own[key] : shared;
+            return context[key].Exists ? context[key] : shared;
         }
     }
 

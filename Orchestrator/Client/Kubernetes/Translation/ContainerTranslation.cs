@@ -12,7 +12,7 @@ internal enum ContainerRole
     /// <summary>An init container with the restart policy Always.</summary>
     Sidecar,
 
-    /// <summary>A further entry of <c>containers</c>. It becomes a sidecar, but must not delay the main one.</summary>
+    /// <summary>A non-main entry of <c>containers</c>. It becomes a sidecar but must not delay the main one.</summary>
     Peer,
 }
 
@@ -25,11 +25,11 @@ internal sealed class FileReferences
 
     public void Add(KeyFile file, string target, uint mode)
     {
-        var to = new FileTargetDto { Name = target, Uid = "0", Gid = "0", Mode = mode };
+        var fileTarget = new FileTargetDto { Name = target, Uid = "0", Gid = "0", Mode = mode };
         if (file.Kind == KeyFiles.Secret)
-            Secrets.Add(new SecretReferenceDto { SecretName = file.Name, File = to });
+            Secrets.Add(new SecretReferenceDto { SecretName = file.Name, File = fileTarget });
         else
-            Configs.Add(new ConfigReferenceDto { ConfigName = file.Name, File = to });
+            Configs.Add(new ConfigReferenceDto { ConfigName = file.Name, File = fileTarget });
     }
 }
 

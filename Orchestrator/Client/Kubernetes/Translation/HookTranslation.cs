@@ -11,20 +11,20 @@ internal static class HookTranslation
         var hooks = ImmutableDictionary.CreateBuilder<string, HelmHook>(StringComparer.Ordinal);
         if (set.IsIncremental)
             return hooks.ToImmutable();
-        foreach (var one in set.All(KeyFiles.Secret).Concat(set.All(KeyFiles.ConfigMap)))
+        foreach (var obj in set.All(KeyFiles.Secret).Concat(set.All(KeyFiles.ConfigMap)))
         {
-            if (HelmHook.Of(one.Annotations) is not { } hook || hook.IsFor(HelmHook.Upgrade))
+            if (HelmHook.Of(obj.Annotations) is not { } hook || hook.IsFor(HelmHook.Upgrade))
                 continue;
-            hooks[one.Origin] = hook;
-            one.Root.Warn("is an install hook, so later deployments do not change its values");
+            hooks[obj.Origin] = hook;
+            obj.Root.Warn("is an install hook, so later deployments do not change its values");
         }
-        var awaited = set.Workloads.SelectMany(Awaited).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var dependedOn = set.Workloads.SelectMany(Dependencies).ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var workload in set.Workloads)
         {
             var source = workload.Source;
             if (HelmHook.Of(source.Annotations) is not { } hook)
                 continue;
-            if (Awaited(workload).Any() || awaited.Contains(workload.ServiceName))
+            if (Dependencies(workload).Any() || dependedOn.Contains(workload.ServiceName))
             {
                 source.Root.Warn($"is not treated as a hook, because {ServiceOptions.DependsOn.Label} sets its order");
                 continue;
@@ -46,6 +46,6 @@ internal static class HookTranslation
                 workload.Source.Root.Warn("the hook ignores the workloads and changes of other namespaces");
     }
 
-    private static IEnumerable<string> Awaited(Workload workload) =>
+    private static IEnumerable<string> Dependencies(Workload workload) =>
         ServiceOptions.DependsOn.Read(workload.Source.Annotations.Map).Select(after => after.Service);
 }

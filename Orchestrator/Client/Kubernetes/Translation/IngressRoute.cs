@@ -16,6 +16,6 @@ internal sealed record IngressRoute(string Name, Workload Backend, uint Port, Fi
 
     public bool HasTls { get; init; }
 
-    /// <summary>The secrets with the chain and the key.</summary>
+    /// <summary>The names of the secrets with the certificate chain and the private key.</summary>
     public string[] Certificate { get; init; } = [];
 }

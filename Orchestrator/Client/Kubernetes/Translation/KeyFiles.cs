@@ -24,8 +24,8 @@ internal sealed class KeyFiles
     public KeyFiles(ObjectSet set)
     {
         _set = set;
-        foreach (var one in set.All(Secret).Concat(set.All(ConfigMap)))
-            Add(one);
+        foreach (var obj in set.All(Secret).Concat(set.All(ConfigMap)))
+            Add(obj);
     }
 
     public ImmutableArray<PlannedFile> Planned(string kind) =>
@@ -68,7 +68,7 @@ internal sealed class KeyFiles
         return [];
     }
 
-    /// <summary>One key. If its object is not defined, the secret or config must exist in the cluster.</summary>
+    /// <summary>Resolves one key. If its object is undefined, the secret or config must exist in the cluster.</summary>
     public KeyFile? Find(string kind, Field name, Field key, bool isOptional)
     {
         if (Key(kind, name, key.Text!) is { } found)
@@ -134,9 +134,9 @@ internal sealed class KeyFiles
         return keys;
     }
 
-    private void Add(KubernetesObject one)
+    private void Add(KubernetesObject obj)
     {
-        var (root, isSecret) = (one.Root, one.Kind == Secret);
+        var (root, isSecret) = (obj.Root, obj.Kind == Secret);
         var values = new Dictionary<string, (Field Field, byte[]? Data)>(StringComparer.Ordinal);
         foreach (var key in root[Manifest.StoredKeys].Items)
             values[key.Text ?? ""] = (key, null);
@@ -147,7 +147,7 @@ internal sealed class KeyFiles
 
         var spellings = values.Keys.CountBy(key => key, StringComparer.OrdinalIgnoreCase)
             .ToDictionary(StringComparer.OrdinalIgnoreCase);
-        var keys = _objects[(one.Kind, one.Name)] = new(StringComparer.Ordinal);
+        var keys = _objects[(obj.Kind, obj.Name)] = new(StringComparer.Ordinal);
         var limit = isSecret ? TaskFileSpecDto.SecretBytes : TaskFileSpecDto.ConfigBytes;
         foreach (var (key, (field, data)) in values)
         {
@@ -156,9 +156,9 @@ internal sealed class KeyFiles
                 field.Error("a key may have only letters, digits, hyphens, underscores and dots");
             if (data?.Length >= limit)
                 field.Error($"the value has {data.Length} bytes: it must be smaller than {limit} bytes");
-            var name = ObjectNames.OfFile(_set.Prefixed(one.Name), key, spellings[key] > 1);
-            var file = keys[key] = new KeyFile(one.Kind, name);
-            _planned[file] = new PlannedFile(name, data is null ? null : Request(file, one, data), field.Place);
+            var name = ObjectNames.OfFile(_set.Prefixed(obj.Name), key, spellings[key] > 1);
+            var file = keys[key] = new KeyFile(obj.Kind, name);
+            _planned[file] = new PlannedFile(name, data is null ? null : Request(file, obj, data), field.Place);
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed record LabelRequirement(string Key, string Operator, string[] Va
     };
 }
 
-/// <summary>Without requirements, it selects everything.</summary>
+/// <summary>A Kubernetes label selector. One without requirements selects everything.</summary>
 internal sealed record LabelSelector(LabelRequirement[] Requirements)
 {
     public static LabelSelector OfMap(Field labels) =>

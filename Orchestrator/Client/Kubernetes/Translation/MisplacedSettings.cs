@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 
-/// <summary>Warns of <c>swarmnet.*</c> keys that nothing reads. A manager checks those that reach a service.</summary>
+/// <summary>Warns of ignored <c>swarmnet.*</c> keys. The manager validates those that end up on a service.</summary>
 internal static class MisplacedSettings
 {
     public static void Warn(KubernetesObject source)

@@ -68,7 +68,7 @@ internal static class NamespaceTranslation
                 continue;
             }
             var name = ObjectNames.OfService(set.Prefixed(source.Name));
-            // An object that was applied earlier must keep its service, so there the name cannot yield.
+            // In incremental mode, an object applied earlier must keep its service name, so a conflict is an error.
             if (owners.ContainsKey(name) && !set.IsIncremental)
                 name = ObjectNames.OfService(set.Prefixed($"{source.Name}-{source.Kind.ToLowerInvariant()}"));
             if (owners.TryAdd(name, source))

@@ -12,7 +12,7 @@ internal static class NodeTerms
 
     public static string KeyOf(string label, Field source)
     {
-        if (!IsPlain(label, "-_./"))
+        if (!HasOnly(label, "-_./"))
             source.Error($"\"{Shown.Short(label)}\" is not a valid label name");
         return label.Replace("beta.kubernetes.io/", "kubernetes.io/", StringComparison.Ordinal) switch
         {
@@ -28,7 +28,7 @@ internal static class NodeTerms
     {
         var terms = selector["nodeSelectorTerms"].Items.Select(RequirementsOf).ToArray();
         if (terms.Length <= 1)
-            return [.. terms.SelectMany(term => term).Select(one => Constraint(one, selector))];
+            return [.. terms.SelectMany(term => term).Select(rule => Constraint(rule, selector))];
         if (terms.All(term => term is [{ Operator: "In" } only] && only.Key == terms[0][0].Key))
             return [Constraint(terms[0][0] with { Values = [.. terms.SelectMany(term => term[0].Values)] }, selector)];
         selector["nodeSelectorTerms"].Error("alternative terms are supported only if each lists values of the same "
@@ -38,16 +38,16 @@ internal static class NodeTerms
 
     public static IEnumerable<string> Preferred(Field term)
     {
-        foreach (var one in RequirementsOf(term))
+        foreach (var rule in RequirementsOf(term))
         {
-            var constraint = Constraint(one, term);
-            var (key, sign) = (KeyOf(one.Key, term), one.Operator is "In" or "Exists" ? "==~" : "!=~");
+            var constraint = Constraint(rule, term);
+            var (key, op) = (KeyOf(rule.Key, term), rule.Operator is "In" or "Exists" ? "==~" : "!=~");
             if (key == Role)
                 yield return constraint.Replace("=manager", "=~manager", StringComparison.Ordinal);
-            else if (one.Operator is "Gt" or "Lt")
+            else if (rule.Operator is "Gt" or "Lt")
                 term.Warn("has no effect: a preference cannot compare numbers");
             else
-                yield return key + sign + (one.Values.Length == 0 ? "*" : AnyOf(Values(one, key)));
+                yield return key + op + (rule.Values.Length == 0 ? "*" : AnyOf(Values(rule, key)));
         }
     }
 
@@ -56,15 +56,15 @@ internal static class NodeTerms
         ? only
         : $"/^({string.Join('|', values).Replace(".", "[.]", StringComparison.Ordinal)})$/";
 
-    public static string Constraint(LabelRequirement one, Field source)
+    public static string Constraint(LabelRequirement rule, Field source)
     {
-        foreach (var value in one.Values.Where(value => !IsPlain(value, "-_.")))
+        foreach (var value in rule.Values.Where(value => !HasOnly(value, "-_.")))
             source.Error($"\"{Shown.Short(value)}\" is not a valid label value");
-        var key = KeyOf(one.Key, source);
+        var key = KeyOf(rule.Key, source);
         if (key == Role)
-            return one.Operator is "In" or "Exists" ? "node.role==manager" : "node.role!=manager";
-        var values = Values(one, key);
-        return one.Operator switch
+            return rule.Operator is "In" or "Exists" ? "node.role==manager" : "node.role!=manager";
+        var values = Values(rule, key);
+        return rule.Operator switch
         {
             "In" when values is [""] => $"{key} exists",
             "In" => $"{key}=={AnyOf(values)}",
@@ -80,9 +80,9 @@ internal static class NodeTerms
         [.. term["matchExpressions"].Items.Concat(term["matchFields"].Items).Select(LabelRequirement.Of)];
 
     /// <summary>Nodes report their architecture as the kernel names it.</summary>
-    private static string[] Values(LabelRequirement one, string key) => key != "node.platform.arch" ? one.Values
-        : [.. one.Values.Select(value => value switch { "amd64" => "x86_64", "arm64" => "aarch64", _ => value })];
+    private static string[] Values(LabelRequirement rule, string key) => key != "node.platform.arch" ? rule.Values
+        : [.. rule.Values.Select(value => value switch { "amd64" => "x86_64", "arm64" => "aarch64", _ => value })];
 
-    private static bool IsPlain(string text, string signs) =>
-        text.All(c => char.IsAsciiLetterOrDigit(c) || signs.Contains(c));
+    private static bool HasOnly(string text, string punctuation) =>
+        text.All(c => char.IsAsciiLetterOrDigit(c) || punctuation.Contains(c));
 }

@@ -20,12 +20,12 @@ internal static class PodPlacement
         foreach (var preference in ByWeight(affinity["nodeAffinity"]))
             constraints.AddRange(NodeTerms.Preferred(preference["preference"]));
         (Field, string)[] rules = [(affinity["podAffinity"], "=="), (affinity["podAntiAffinity"], "!=")];
-        foreach (var (field, sign) in rules)
+        foreach (var (field, op) in rules)
         {
             foreach (var term in field[Required].Items)
-                AddAffinity(workload, set, term, sign);
+                AddAffinity(workload, set, term, op);
             foreach (var preference in ByWeight(field))
-                AddAffinity(workload, set, preference["podAffinityTerm"], $"{sign}~");
+                AddAffinity(workload, set, preference["podAffinityTerm"], $"{op}~");
         }
         foreach (var topology in pod["topologySpreadConstraints"].Items.Select(spread => spread["topologyKey"]))
             workload.Spread.Add(NodeTerms.KeyOf(topology.Text!, topology));
@@ -33,27 +33,27 @@ internal static class PodPlacement
 
     private static IEnumerable<Field> ByWeight(Field affinity) =>
         affinity[Preferred].Items.Select(item => (Item: item, Weight: item["weight"].Number))
-            .OrderByDescending(one => one.Weight).Select(one => one.Item);
+            .OrderByDescending(pair => pair.Weight).Select(pair => pair.Item);
 
-    private static void AddAffinity(Workload workload, ObjectSet set, Field term, string sign)
+    private static void AddAffinity(Workload workload, ObjectSet set, Field term, string op)
     {
-        if (term["namespaces"].Texts.Any(space => space != set.Namespace))
+        if (term["namespaces"].Texts.Any(ns => ns != set.Namespace))
             term["namespaces"].Warn("only workloads of the same namespace are selected");
         var topology = NodeTerms.KeyOf(term["topologyKey"].Text!, term["topologyKey"]);
         var suffix = topology == NodeTerms.Hostname ? "" : $" @ {topology}";
         var selector = term["labelSelector"];
         var selected = selector.Exists ? set.Select(LabelSelector.Of(selector)) : [];
-        if (selected.Length == 0 && sign == "==")
+        if (selected.Length == 0 && op == "==")
             set.Unresolved(selector, "selects no workload");
         else if (selected.Length == 0)
             selector.Warn("has no effect: it selects no workload in these files");
-        else if (sign.StartsWith('=') && selected.Length > 1)
-            workload.Affinities.Add($"service{sign}{NodeTerms.AnyOf([.. selected.Select(NameOf)])}{suffix}");
+        else if (op.StartsWith('=') && selected.Length > 1)
+            workload.Affinities.Add($"service{op}{NodeTerms.AnyOf([.. selected.Select(NameOf)])}{suffix}");
         else
             workload.Affinities.AddRange(
-                selected.Select(other => $"service{sign}{(other == workload ? "self" : NameOf(other))}{suffix}"));
+                selected.Select(other => $"service{op}{(other == workload ? "self" : NameOf(other))}{suffix}"));
         // With a replica on every node, a new task could never start beside the old ones.
-        workload.NeedsStopFirst |= sign == "!=" && selected.Contains(workload);
+        workload.NeedsStopFirst |= op == "!=" && selected.Contains(workload);
     }
 
     private static string NameOf(Workload workload) => workload.ServiceName;

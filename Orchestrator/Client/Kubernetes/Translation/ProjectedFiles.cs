@@ -30,11 +30,11 @@ internal sealed class ProjectedFiles(Field volume, Workload workload, ObjectSet 
         return result._files;
     }
 
-    private static uint ModeOf(Field mode, uint absent)
+    private static uint ModeOf(Field mode, uint fallback)
     {
         if (mode.Number > MaxMode)
             mode.Error($"{mode.Text} is not a file mode: write it in octal with a leading zero, as in 0644");
-        return (uint)(mode.Number ?? absent);
+        return (uint)(mode.Number ?? fallback);
     }
 
     private void AddKeys(string kind, Field source, string nameField, uint mode)

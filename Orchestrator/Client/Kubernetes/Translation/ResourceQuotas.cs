@@ -36,5 +36,5 @@ internal static class ResourceQuotas
         return limit ?? Lowest(requests, scale);
     }
 
-    private static long? Lowest(IEnumerable<Field> values, long scale) => values.Min(one => Quantity.Of(one, scale));
+    private static long? Lowest(IEnumerable<Field> values, long scale) => values.Min(v => Quantity.Of(v, scale));
 }

@@ -62,7 +62,7 @@ internal sealed class ServiceTranslation
 
     public PlannedServiceName Name { get; }
 
-    /// <summary>Restricts its published ports to one pod; null if it selects whole workloads.</summary>
+    /// <summary>The port name that restricts published ports to one pod; null for whole workloads.</summary>
     public string? PortName => Backends is [var backend] ? SlotTargets.PortNameOf(EntryOf(backend)) : null;
 
     private string EntryOf(Workload backend) =>

@@ -23,7 +23,7 @@ internal sealed class Workload
 
     public string ServiceName { get; }
 
-    /// <summary>Of a CronJob, that of its job.</summary>
+    /// <summary>The workload's spec; for a CronJob, the spec of its job template.</summary>
     public Field Spec { get; }
 
     public Field Pod { get; }
@@ -60,10 +60,10 @@ internal sealed class Workload
 
     public List<string> Spread { get; } = [];
 
-    /// <summary>Its named volumes that all replicas share, by the name of their claim.</summary>
+    /// <summary>The names of the PersistentVolumeClaims whose named volume all replicas share.</summary>
     public HashSet<string> SharedClaims { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>It has named volumes, which bind it to a node.</summary>
+    /// <summary>The workload has named volumes, which bind it to a node.</summary>
     public bool IsBound { get; set; }
 
     /// <summary>A new task must not run beside the one that it replaces.</summary>
@@ -72,7 +72,7 @@ internal sealed class Workload
     /// <summary>The number of replicas, for percentages.</summary>
     public long Replicas { get; set; } = 1;
 
-    /// <summary>Of its autoscaler.</summary>
+    /// <summary>The minReplicas of its HorizontalPodAutoscaler.</summary>
     public long? MinReplicas { get; set; }
 
     /// <summary>The name of its autoscaler; null without one that takes effect.</summary>
@@ -111,7 +111,7 @@ internal sealed class Workload
         var planned = new PlannedService(Source.Name, Service, Source.Root.Place);
         if (Autoscaler is not null || MinReplicas is null)
             return planned;
-        // The minimum of an autoscaler without a usable metric still holds.
+        // The minimum of an autoscaler without a usable metric still applies.
         if (Service.Mode?.Replicated is { Replicas: not null } mode)
             mode.Replicas = (ulong)Replicas;
         return planned with { MinReplicas = (ulong)MinReplicas.Value };

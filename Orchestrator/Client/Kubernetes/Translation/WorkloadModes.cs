@@ -12,7 +12,7 @@ internal static class WorkloadModes
     public static void Apply(Workload workload, ObjectSet set)
     {
         if (workload.IsJob)
-            Job(workload);
+            ApplyJob(workload);
         else
             Service(workload, set);
         if (workload.SharedClaims.FirstOrDefault() is not { } claim)
@@ -51,12 +51,12 @@ internal static class WorkloadModes
         workload.Service.TaskTemplate!.RestartPolicy = new RestartPolicyDto { Condition = "any" };
         workload.Options.SetSeconds(ServiceOptions.UpdateDeadline, spec["progressDeadlineSeconds"]);
         if (kind == "StatefulSet")
-            Stateful(workload);
+            ApplyStatefulSet(workload);
         workload.Service.UpdateConfig = Update(workload);
         workload.Service.RollbackConfig = workload.Service.UpdateConfig with { };
     }
 
-    private static void Stateful(Workload workload)
+    private static void ApplyStatefulSet(Workload workload)
     {
         var (spec, options) = (workload.Spec, workload.Options);
         _ = (spec["persistentVolumeClaimRetentionPolicy"], spec["ordinals"]); // the schema check covers their fields
@@ -65,7 +65,8 @@ internal static class WorkloadModes
             options.Set(IdentityOptions.Ordered, "true", spec);
         if (workload.IsBound)
             return;
-        // Only a fenced pod is known to have stopped. The option also tells a requested fence from an implied one.
+        // Only a fenced pod (stopped by its node on disconnect) is known to have stopped. The reschedule option also
+        // distinguishes requested fencing from implied fencing.
         var isFenced = ServiceOptions.Exclusive.Read(workload.Source.Annotations.Map);
         options.Set(ServiceOptions.Reschedule, isFenced ? "0s" : "never", spec);
     }
@@ -97,7 +98,7 @@ internal static class WorkloadModes
         };
     }
 
-    private static void Job(Workload workload)
+    private static void ApplyJob(Workload workload)
     {
         var (spec, options, restart) = (workload.Spec, workload.Options, workload.Pod["restartPolicy"]);
         if (restart.Text is null or "Always")

@@ -4,15 +4,15 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Stacks.Planning;
 
 /// <summary>Reads a backup policy whose keys are the flags of <c>volume backup</c>. A manager validates it.</summary>
-/// <param name="secretOf">gives the cluster's name for the secret in this key</param>
-/// <param name="certificatesOf">gives the PEM for the value of <c>repository-ca</c></param>
+/// <param name="secretOf">returns the cluster-side name of the secret that a key refers to</param>
+/// <param name="certificatesOf">returns the PEM for the value of <c>repository-ca</c></param>
 internal sealed class BackupSection(
     Section section, Func<string, string> secretOf, Func<string, string?> certificatesOf)
 {
     public const string Key = "x-swarmnet-backup";
     public const string CertificatesKey = "repository-ca";
 
-    /// <summary>The prefix of the keys in the annotations of a claim.</summary>
+    /// <summary>The prefix of the keys in the annotations of a PersistentVolumeClaim.</summary>
     public const string Annotation = "swarmnet.backup";
 
     public static bool IsAnnotation(string key) => key.StartsWith(Annotation, StringComparison.Ordinal);

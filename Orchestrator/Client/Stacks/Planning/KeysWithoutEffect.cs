@@ -4,8 +4,8 @@ namespace Orchestrator.Client.Stacks.Planning;
 internal static class KeysWithoutEffect
 {
     private const string CpuLimit = "use deploy: { resources: { limits: { cpus: \"0.5\" } } }";
-    private const string NoNeed = "no replacement is needed";
-    private const string OwnSpace = "each task has its own namespaces";
+    private const string NotNeeded = "no replacement is needed";
+    private const string OwnNamespaces = "each task has its own namespaces";
 
     private const string OnNodes = "configure this in the Docker engine of suitable nodes, and place the service on "
         + "them with deploy: { placement: { constraints: [node.labels.NAME==VALUE] } }";
@@ -15,9 +15,9 @@ internal static class KeysWithoutEffect
         ("annotations", "use labels"),
         ("attach", "use swarmnet service logs to see the output of the tasks"),
         ("blkio_config", OnNodes),
-        ("cgroup", OwnSpace),
+        ("cgroup", OwnNamespaces),
         ("cgroup_parent", OnNodes),
-        ("cgroupns_mode", OwnSpace),
+        ("cgroupns_mode", OwnNamespaces),
         ("cpu_count", CpuLimit),
         ("cpu_percent", CpuLimit),
         ("cpu_period", CpuLimit),
@@ -27,18 +27,18 @@ internal static class KeysWithoutEffect
         ("cpu_shares", "use deploy: { resources: { reservations: { cpus: \"0.5\" } } }"),
         ("cpuset", CpuLimit),
         ("credential_spec", "this key applies only to Windows"),
-        ("develop", NoNeed),
+        ("develop", NotNeeded),
         ("device_cgroup_rules", OnNodes),
         ("domainname", "use a fully qualified name, such as hostname: web.example.com"),
         ("external_links", "attach both to the same external network, where they reach each other by name"),
         ("gpus", "declare a generic resource on the nodes, and use deploy: { resources: { reservations: { "
             + "generic_resources: [{ discrete_resource_spec: { kind: gpu, value: 1 } }] } } }"),
-        ("ipc", OwnSpace),
+        ("ipc", OwnNamespaces),
         ("isolation", "this key applies only to Windows"),
         ("mac_address", "each task has its own MAC address"),
         ("mem_swappiness", OnNodes),
         ("memswap_limit", "use deploy: { resources: { limits: { memory: 512m } } }"),
-        ("models", NoNeed),
+        ("models", NotNeeded),
         ("oom_kill_disable", "use oom_score_adj"),
         ("post_start", "run the command in the entrypoint"),
         ("provider", "specify an image instead"),
@@ -47,7 +47,7 @@ internal static class KeysWithoutEffect
         ("storage_opt", OnNodes),
         ("use_api_socket", "use volumes: [/var/run/docker.sock:/var/run/docker.sock]"),
         ("userns_mode", OnNodes),
-        ("uts", OwnSpace),
+        ("uts", OwnNamespaces),
         ("volume_driver", "define the volume and its driver in the top-level \"volumes\" section"),
     ];
 

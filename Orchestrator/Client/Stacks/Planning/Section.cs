@@ -136,14 +136,14 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     /// <summary>A nested section; null if it is absent.</summary>
     public Section? Part(string key) => Find(key) is { } value ? Of(value, At(key)) : null;
 
-    public Section? Of(YamlValue value, string below)
+    public Section? Of(YamlValue value, string childPath)
     {
         if (value is YamlMap inner)
-            return new Section(inner, below, problems);
+            return new Section(inner, childPath, problems);
         if (!value.IsNull)
-            problems.Error(value.Place, $"{below}: expected a map, but found {Shown.Kind(value)}: write "
+            problems.Error(value.Place, $"{childPath}: expected a map, but found {Shown.Kind(value)}: write "
                 + "NAME: value, indented further than the parent key");
-        return value.IsNull ? new Section(new YamlMap([], value.Place), below, problems) : null;
+        return value.IsNull ? new Section(new YamlMap([], value.Place), childPath, problems) : null;
     }
 
     /// <summary>Nested sections by name, from a map or from a list of names.</summary>
@@ -162,11 +162,11 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
     }
 
     /// <summary>Warns that the key has no effect, unless its value is empty, false or 0.</summary>
-    public void Ignore(string key, string instead, bool zeroIsValue = false)
+    public void Ignore(string key, string advice, bool zeroIsValue = false)
     {
         if (Find(key) is not (null or YamlText { Text: "" or "false" or "0" } or YamlList { Items.IsEmpty: true })
             || (zeroIsValue && Find(key) is YamlText { Text: "0" }))
-            Warning(key, $"has no effect: {instead}");
+            Warning(key, $"has no effect: {advice}");
     }
 
     /// <summary>Reports every key that was not read as unknown.</summary>
@@ -207,9 +207,9 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         }
     }
 
-    private string? TypeError(string key, YamlValue value, string need)
+    private string? TypeError(string key, YamlValue value, string expected)
     {
-        problems.Error(value.Place, $"{At(key)}: expected {need}, but found {Shown.Kind(value)}");
+        problems.Error(value.Place, $"{At(key)}: expected {expected}, but found {Shown.Kind(value)}");
         return null;
     }
 

@@ -2,13 +2,12 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The extension that has the keys of the autoscaling label as a map, and the query as <c>promql</c>.
-/// </summary>
+/// <summary>Translates the autoscaling extension, a map of policy keys plus <c>promql</c>, into labels.</summary>
 internal static class ServiceAutoscaling
 {
     public const string Key = "x-swarmnet-autoscale";
 
-    /// <param name="labels">the service's own</param>
+    /// <param name="labels">the service's <c>deploy.labels</c></param>
     public static IEnumerable<KeyValuePair<string, string>> Labels(
         Section service, IReadOnlyDictionary<string, string>? labels)
     {
@@ -26,8 +25,8 @@ internal static class ServiceAutoscaling
             found.Add(new(query.Label, promql.Trim()));
         section.Close();
         var (parsed, expected) = AutoscaleSyntax.Parse(text);
-        if (found.Find(label => labels?.ContainsKey(label.Key) == true).Key is { } twice)
-            section.Error($"deploy.labels also has {twice}: remove one of the two");
+        if (found.Find(label => labels?.ContainsKey(label.Key) == true).Key is { } duplicate)
+            section.Error($"deploy.labels also has {duplicate}: remove one of the two");
         else if (parsed is null)
             section.Error($"expected {expected}");
         else if (parsed.HasQuery != (found.Count > 1 || labels?.ContainsKey(query.Label) == true))

@@ -69,7 +69,7 @@ internal static class ServiceBuild
     private static string PathOf(string context, ComposePlace place, Stack stack) =>
         IsRemote(context) ? context : stack.Reading.Sources.FullPath(context, place.Source.Folder);
 
-    /// <param name="bases">gets the builds that the contexts name</param>
+    /// <param name="bases">receives the builds of the services that the contexts refer to</param>
     private static List<string> Contexts(
         Section build, Stack stack, ImmutableArray<Section> dependents, List<PlannedBuild> bases)
     {

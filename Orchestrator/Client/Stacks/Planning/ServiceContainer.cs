@@ -17,7 +17,7 @@ internal static class ServiceContainer
         {
             Image = Image(key, service, stack),
             Labels = stack.Marks.Label(Labels(service, stack.Reading)),
-            // The API cannot tell an empty list from none; a single empty word clears the image's entrypoint.
+            // The API cannot distinguish an empty list from null; one empty string clears the image's entrypoint.
             Command = Words(service, "entrypoint") ?? (service.Has("entrypoint") ? [""] : null),
             Args = Words(service, "command"),
             Hostname = service.Text("hostname"),
@@ -74,7 +74,7 @@ internal static class ServiceContainer
         };
     }
 
-    private static SortedDictionary<string, string> Labels(Section service, StackReading reading)
+    private static SortedDictionary<string, string> Labels(Section service, StackSources reading)
     {
         var labels = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in ServiceVariables.FromFiles(service, "label_file", reading))

@@ -56,9 +56,9 @@ internal sealed class ServiceDeployment(Section service)
 
     public RestartPolicyDto? Restart()
     {
-        var single = service.Read("restart", ParseRestart);
+        var shortForm = service.Read("restart", ParseRestart);
         if (_deploy.Part("restart_policy") is not { } policy)
-            return single is { } simple
+            return shortForm is { } simple
                 ? new RestartPolicyDto { Condition = simple.Condition, MaxAttempts = simple.Attempts }
                 : null;
         var planned = new RestartPolicyDto
@@ -88,15 +88,15 @@ internal sealed class ServiceDeployment(Section service)
 
     public PlacementDto? Placement()
     {
-        var place = _deploy.Part("placement");
+        var block = _deploy.Part("placement");
         var placement = new PlacementDto
         {
-            Constraints = place?.List("constraints"),
-            Preferences = place is null ? null : Preferences(place),
-            MaxReplicas = place?.Count("max_replicas_per_node") ?? 0,
+            Constraints = block?.List("constraints"),
+            Preferences = block is null ? null : Preferences(block),
+            MaxReplicas = block?.Count("max_replicas_per_node") ?? 0,
             Platforms = service.Text("platform") is { Length: > 0 } platform ? [Platform(platform)] : null,
         };
-        place?.Close();
+        block?.Close();
         return placement == new PlacementDto() ? null : placement;
     }
 
@@ -193,9 +193,9 @@ internal sealed class ServiceDeployment(Section service)
     /// <summary>A setting that both <c>deploy</c> and the service itself can have. They must agree.</summary>
     private T? Either<T>(T? deployed, string deployPath, Func<string, T?> read, string key) where T : struct
     {
-        var own = read(key);
-        if (deployed is not null && own is not null && !deployed.Equals(own))
+        var serviceLevel = read(key);
+        if (deployed is not null && serviceLevel is not null && !deployed.Equals(serviceLevel))
             service.Error(key, $"differs from deploy.{deployPath}: remove one of the two");
-        return deployed ?? own;
+        return deployed ?? serviceLevel;
     }
 }

@@ -18,11 +18,11 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     {
         var mounts = new List<MountDto>();
         foreach (var item in service.Items(Volumes))
-            if ((item is YamlText text ? Short(text) : Long(item)) is { } mount)
+            if ((item is YamlText text ? Short(text) : ParseLong(item)) is { } mount)
                 mounts.Add(mount);
-        mounts.AddRange(service.Texts(Tmpfs).Select(Memory));
+        mounts.AddRange(service.Texts(Tmpfs).Select(TmpfsOf));
         if (service.Bytes("shm_size") is { } size)
-            mounts.Add(Memory(SharedMemory, new TmpfsOptionsDto { SizeBytes = size }));
+            mounts.Add(TmpfsOf(SharedMemory, new TmpfsOptionsDto { SizeBytes = size }));
         return mounts.Count > 0 ? mounts : null;
     }
 
@@ -77,7 +77,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         }
     }
 
-    private MountDto? Long(YamlValue item)
+    private MountDto? ParseLong(YamlValue item)
     {
         if (service.Of(item, service.At(Volumes)) is not { } part)
             return null;
@@ -111,7 +111,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         mount.Consistency = consistency;
         mount.BindOptions = bind is null ? null : Bind(bind);
         mount.VolumeOptions = volume is null ? mount.VolumeOptions : Volume(volume, mount.VolumeOptions);
-        mount.TmpfsOptions = memory is null ? null : Memory(memory);
+        mount.TmpfsOptions = memory is null ? null : TmpfsOf(memory);
         return mount;
     }
 
@@ -155,22 +155,22 @@ internal sealed class ServiceMounts(Section service, Stack stack)
         return options;
     }
 
-    private static VolumeOptionsDto Volume(Section volume, VolumeOptionsDto? described)
+    private static VolumeOptionsDto Volume(Section volume, VolumeOptionsDto? declared)
     {
-        var own = volume.Map("labels");
-        var options = (described ?? new VolumeOptionsDto()) with
+        var labels = volume.Map("labels");
+        var options = (declared ?? new VolumeOptionsDto()) with
         {
             NoCopy = volume.Flag("nocopy") ?? false,
             Subpath = volume.Text("subpath"),
         };
         volume.Close();
-        return own is null ? options : options with
+        return labels is null ? options : options with
         {
-            Labels = (options.Labels ?? own).ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(own),
+            Labels = (options.Labels ?? labels).ToImmutableSortedDictionary(StringComparer.Ordinal).SetItems(labels),
         };
     }
 
-    private static TmpfsOptionsDto Memory(Section memory)
+    private static TmpfsOptionsDto TmpfsOf(Section memory)
     {
         var options = new TmpfsOptionsDto
         {
@@ -182,7 +182,7 @@ internal sealed class ServiceMounts(Section service, Stack stack)
     }
 
     /// <summary><c>/run:size=64m,mode=1777</c></summary>
-    private MountDto Memory(YamlText text)
+    private MountDto TmpfsOf(YamlText text)
     {
         var colon = text.Text.IndexOf(':', StringComparison.Ordinal);
         var target = colon < 0 ? text.Text : text.Text[..colon];
@@ -202,10 +202,10 @@ internal sealed class ServiceMounts(Section service, Stack stack)
             {
                 service.Error(Tmpfs, e.Message, text.Place);
             }
-        return Memory(target, options);
+        return TmpfsOf(target, options);
     }
 
-    private static MountDto Memory(string target, TmpfsOptionsDto options) => new()
+    private static MountDto TmpfsOf(string target, TmpfsOptionsDto options) => new()
     {
         Type = Tmpfs,
         Target = target,

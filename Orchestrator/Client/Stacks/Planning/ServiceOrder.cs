@@ -20,14 +20,14 @@ internal static class ServiceOrder
     }
 
     /// <summary>The services whose successful completion another service waits for.</summary>
-    public static HashSet<string> OneShots(ServiceChoice services) =>
+    public static HashSet<string> OneShots(ServiceSelection services) =>
     [
         .. services.Wanted.Values.SelectMany(service => service.Parts(DependsOn))
             .Where(entry => ConditionOf(entry.Value) == Completed).Select(entry => entry.Key),
     ];
 
     /// <summary>Sorts each service after its dependencies, and otherwise keeps the file order.</summary>
-    public static ImmutableArray<string> Sort(ServiceChoice services)
+    public static ImmutableArray<string> Sort(ServiceSelection services)
     {
         var sorted = ImmutableArray.CreateBuilder<string>();
         var seen = new Dictionary<string, bool>(StringComparer.Ordinal);
@@ -60,7 +60,7 @@ internal static class ServiceOrder
         foreach (var (other, options) in service.Parts(DependsOn))
         {
             var condition = ConditionOf(options);
-            var isNeeded = options.Flag("required") ?? true;
+            var isRequired = options.Flag("required") ?? true;
             options.Ignore("restart", "a service keeps running when its dependency restarts");
             options.Close();
             // A task's own init containers and sidecars always start first.
@@ -73,7 +73,7 @@ internal static class ServiceOrder
                     Completed => ":completed",
                     _ => "",
                 });
-            else if (isNeeded)
+            else if (isRequired)
                 service.Warning(DependsOn, $"has no effect: {problem}", options.Place);
         }
     }

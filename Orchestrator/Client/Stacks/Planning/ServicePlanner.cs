@@ -8,8 +8,8 @@ internal static class ServicePlanner
 {
     public static PlannedService Plan(string key, Section service, Stack stack)
     {
-        StackMarks.CheckName(stack.Marks.HostNameOf(key), service);
-        StackMarks.CheckUnique(key, service, stack.Services.Defines);
+        StackNaming.CheckName(stack.Marks.HostNameOf(key), service);
+        StackNaming.CheckUnique(key, service, stack.Services.Defines);
         var (container, options) = Container(key, service, stack);
         var deployment = new ServiceDeployment(service);
         var connections = ServiceConnections.Of(key, service, stack);
@@ -46,7 +46,7 @@ internal static class ServicePlanner
         return new PlannedService(key, spec, service.Place) { Build = build };
     }
 
-    /// <returns>with the labels of the options that its keys set</returns>
+    /// <returns>the container spec, and the option labels that the service's keys set</returns>
     public static (ContainerSpecDto Container, ImmutableSortedDictionary<string, string> Options) Container(
         string key, Section service, Stack stack)
     {

@@ -33,7 +33,7 @@ internal static class ServicePod
         return new PodDto { Containers = containers };
     }
 
-    /// <summary>Init containers, then sidecars, as they are written; each after those that it depends on.</summary>
+    /// <summary>Init containers first, then sidecars, in file order, but each after its dependencies.</summary>
     private static List<PodMember> Sort(IReadOnlyList<PodMember> members, string owner)
     {
         var (sorted, seen) = (new List<PodMember>(), new HashSet<string>(StringComparer.Ordinal));
@@ -50,7 +50,7 @@ internal static class ServicePod
                 return;
             }
             foreach (var (other, options) in member.Service.Parts(DependsOn))
-                if (members.FirstOrDefault(one => one.Key == other) is { } sibling)
+                if (members.FirstOrDefault(candidate => candidate.Key == other) is { } sibling)
                     Visit(sibling);
                 else
                     member.Service.Error(DependsOn, other == owner
@@ -73,7 +73,7 @@ internal static class ServicePod
             service.Error(ServiceBuild.Key, $"only the image of {member.Owner} can be built: use that image, or build "
                 + "this one with docker and send it with swarmnet image push");
         if (member.Kind == PodContainerDto.Init)
-            RefuseKeysOfRunning(service, container);
+            RefuseSidecarOnlyKeys(service, container);
         options = options.SetItems(labels);
         var planned = new PodContainerDto
         {
@@ -88,7 +88,7 @@ internal static class ServicePod
         return planned;
     }
 
-    /// <summary>The values that make the file behave alike under Docker Compose are accepted.</summary>
+    /// <summary>Rejects task-level keys, except values that give the same behavior under Docker Compose.</summary>
     private static void RefuseTaskKeys(PodMember member, Section deploy)
     {
         var service = member.Service;
@@ -103,7 +103,7 @@ internal static class ServicePod
             service.Error("restart", Misplaced(member));
     }
 
-    private static void RefuseKeysOfRunning(Section init, ContainerSpecDto container)
+    private static void RefuseSidecarOnlyKeys(Section init, ContainerSpecDto container)
     {
         const string Problem = "does not apply to an init container: remove it, or use kind: sidecar";
         if (container.Healthcheck?.Test is [not "NONE", ..])
@@ -116,9 +116,9 @@ internal static class ServicePod
         $"applies to the whole task, not to one of its containers: set it in service {member.Owner}";
 }
 
-/// <summary>A service of the file that is a container of another service's tasks.</summary>
+/// <summary>A Compose service that runs as an init container or sidecar in the tasks of another, its owner.</summary>
 /// <param name="Key">its name in the file</param>
-/// <param name="Name">of the container</param>
+/// <param name="Name">the container name</param>
 internal sealed record PodMember(string Key, Section Service, string Owner, string Kind, string Name)
 {
     private const int MaxNameLength = 63;

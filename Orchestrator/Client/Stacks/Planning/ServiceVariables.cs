@@ -7,7 +7,7 @@ internal static class ServiceVariables
 {
     private const string EnvFile = "env_file";
 
-    public static IReadOnlyList<string>? Of(Section service, StackReading reading)
+    public static IReadOnlyList<string>? Of(Section service, StackSources reading)
     {
         var own = service.Pairs("environment").ToDictionary(
             pair => pair.Key,
@@ -25,7 +25,7 @@ internal static class ServiceVariables
     /// <summary>Reads all files of the key. A later file overrides an earlier one, and may refer to it.</summary>
     /// <param name="own">further variables that the files may refer to</param>
     public static Dictionary<string, string?> FromFiles(
-        Section service, string key, StackReading reading, Dictionary<string, string?>? own = null)
+        Section service, string key, StackSources reading, Dictionary<string, string?>? own = null)
     {
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var item in service.Find(key) is { } files ? ShortForms.List(files).Items : [])
@@ -55,7 +55,7 @@ internal static class ServiceVariables
     }
 
     private static void Read(
-        Source source, SourceFiles files, Func<string, string?> outside, Dictionary<string, string?> values,
+        Source source, SourceFiles files, Func<string, string?> lookUp, Dictionary<string, string?> values,
         ProblemList problems)
     {
         var full = files.FullPath(source.Path, source.Place.Source.Folder);
@@ -63,11 +63,11 @@ internal static class ServiceVariables
             return;
         var rewritten = new List<(string Name, ComposePlace Place)>();
         EnvironmentFile.Read(
-            text, files.Describe(full), outside, values, problems, source.IsRaw,
+            text, files.Describe(full), lookUp, values, problems, source.IsRaw,
             (name, place) => rewritten.Add((name, place)));
         // Names only: the values are often passwords.
         if (source.IsReadByDocker && rewritten.Count > 0)
-            problems.Warning(rewritten[0].Place, $"{string.Join(", ", rewritten.Select(one => one.Name))}: quotes, $, "
+            problems.Warning(rewritten[0].Place, $"{string.Join(", ", rewritten.Select(v => v.Name))}: quotes, $, "
                 + "comments and spaces are interpreted as in Compose, but docker stack deploy keeps them. Use "
                 + $"env_file: [{{path: {source.Path}, format: raw}}] to keep them, or omit format there to "
                 + "silence this warning");

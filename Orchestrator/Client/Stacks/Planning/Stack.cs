@@ -6,9 +6,9 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>State that is shared while the services of a stack are planned.</summary>
 internal sealed class Stack
 {
-    public Stack(Section root, string name, StackReading reading, ServiceChoice services)
+    public Stack(Section root, string name, StackSources reading, ServiceSelection services)
     {
-        Marks = new StackMarks(name);
+        Marks = new StackNaming(name);
         Reading = reading;
         Services = services;
         Networks = new StackNetworks(root, Marks);
@@ -17,11 +17,11 @@ internal sealed class Stack
         Configs = new StackContents(root, StackContents.Configs, Marks, reading);
     }
 
-    public StackMarks Marks { get; }
+    public StackNaming Marks { get; }
 
-    public StackReading Reading { get; }
+    public StackSources Reading { get; }
 
-    public ServiceChoice Services { get; }
+    public ServiceSelection Services { get; }
 
     public StackNetworks Networks { get; }
 
@@ -60,17 +60,17 @@ internal sealed class Stack
 }
 
 /// <summary>Access to referenced files and to variables.</summary>
-internal sealed record StackReading(SourceFiles Sources, ProjectVariables Variables)
+internal sealed record StackSources(SourceFiles Sources, ProjectVariables Variables)
 {
     /// <summary>An included project has variables of its own.</summary>
     public ProjectVariables VariablesAt(ComposePlace place) =>
         Sources.Variables.GetValueOrDefault(place.Source, Variables);
 
-    /// <summary>The value for a name that a service lists without one.</summary>
+    /// <summary>Resolves a variable that a service lists by name only.</summary>
     public string? Inherit(Section section, string name, ComposePlace place)
     {
         var value = Variables.Find(name);
-        // Docker Compose uses them only in some syntaxes.
+        // Docker Compose uses an included project's variables here only in some syntaxes.
         if (value is null && VariablesAt(place).Find(name) is not null)
             section.Problems.Warning(place, $"{Shown.Short(name)} is not taken from the variables of the included "
                 + $"project: write {Shown.Short(name)}=${{{Shown.Short(name)}}}");

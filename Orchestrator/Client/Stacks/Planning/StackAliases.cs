@@ -11,38 +11,38 @@ internal sealed partial class StackAliases
 
     private readonly ILookup<(string Service, string Network), string> _implied;
 
-    public StackAliases(Section root, ServiceChoice services)
+    public StackAliases(Section root, ServiceSelection services)
     {
         var external = root.Parts("networks").Where(network => ExternalName.Of(network.Value, network.Key) is not null)
             .Select(network => network.Key).ToArray();
-        var claims = services.Wanted.SelectMany(pair =>
+        var uses = services.Wanted.SelectMany(pair =>
             OwnNames(pair.Key, pair.Value).Concat(LinkAliases(pair.Value, services, external)));
-        _implied = claims.GroupBy(claim => (claim.Network, claim.Name.ToLowerInvariant()))
-            .SelectMany(same => Accept([.. same])).OrderBy(claim => claim.Name, StringComparer.Ordinal)
-            .ToLookup(claim => (claim.Service, claim.Network), claim => claim.Name);
+        _implied = uses.GroupBy(use => (use.Network, use.Name.ToLowerInvariant()))
+            .SelectMany(same => Accept([.. same])).OrderBy(use => use.Name, StringComparer.Ordinal)
+            .ToLookup(use => (use.Service, use.Network), use => use.Name);
     }
 
-    /// <summary>The names that the service has in addition to its key and its stated aliases.</summary>
+    /// <summary>The names that the service has in addition to its key and its explicit aliases.</summary>
     public IEnumerable<string> Of(string service, string network) => _implied[(service, network)];
 
-    private static IEnumerable<Claim> OwnNames(string key, Section service)
+    private static IEnumerable<NameUse> OwnNames(string key, Section service)
     {
         var container = service.Text(ContainerName);
         foreach (var network in ServiceConnections.NetworksOf(service))
         {
-            yield return new Claim(key, network, key);
+            yield return new NameUse(key, network, key);
             if (service.Text("hostname") is { } hostname)
-                yield return new Claim(key, network, hostname);
+                yield return new NameUse(key, network, hostname);
             if (container is { Length: > 0 })
-                yield return new Claim(key, network, container, service, ContainerName);
+                yield return new NameUse(key, network, container, service, ContainerName);
         }
         foreach (var (network, options) in service.Parts("networks"))
             foreach (var alias in options.Texts("aliases"))
-                yield return new Claim(key, network, alias.Text);
+                yield return new NameUse(key, network, alias.Text);
     }
 
     /// <summary>On an external network, a name such as <c>db</c> would capture the traffic of other stacks.</summary>
-    private static IEnumerable<Claim> LinkAliases(Section service, ServiceChoice services, string[] external)
+    private static IEnumerable<NameUse> LinkAliases(Section service, ServiceSelection services, string[] external)
     {
         foreach (var link in service.Texts(Links))
         {
@@ -58,26 +58,26 @@ internal sealed partial class StackAliases
                 service.Warning(Links, $"the alias {Shown.Short(alias)} has no effect: "
                     + (services.ProblemOf(target) ?? "the two services share no network of this stack"), link.Place);
             foreach (var network in common)
-                yield return new Claim(target, network, alias, service, Links);
+                yield return new NameUse(target, network, alias, service, Links);
         }
     }
 
     /// <summary>
-    /// In Compose a link is private to one container, so two links may use one alias for different services. A network
-    /// alias would balance between these.
+    /// Rejects a name that is invalid or ambiguous. In Compose a link is private to one container, so two links may use
+    /// one alias for different services. A network alias would load balance between these.
     /// </summary>
-    /// <param name="same">the claims to one name on one network</param>
-    private static IEnumerable<Claim> Accept(Claim[] same)
+    /// <param name="same">all uses of one name on one network</param>
+    private static IEnumerable<NameUse> Accept(NameUse[] same)
     {
-        var rival = Array.Find(same, claim => claim.Service != same[0].Service);
-        if (rival is null && ValidName().IsMatch(same[0].Name))
-            return same.Any(claim => claim.Source is null) ? [] : [same[0]];
-        foreach (var claim in same)
+        var conflict = Array.Find(same, use => use.Service != same[0].Service);
+        if (conflict is null && ValidName().IsMatch(same[0].Name))
+            return same.Any(use => use.Source is null) ? [] : [same[0]];
+        foreach (var use in same)
         {
-            var other = claim.Service == same[0].Service ? rival : same[0];
-            claim.Source?.Warning(claim.Key, $"{Shown.Short(claim.Name)} is not added to DNS, because it is "
+            var other = use.Service == same[0].Service ? conflict : same[0];
+            use.Source?.Warning(use.Key, $"{Shown.Short(use.Name)} is not added to DNS, because it is "
                 + (other is null ? "not a valid host name" : $"also a name of service {other.Service}")
-                + $": use the name {claim.Service}");
+                + $": use the name {use.Service}");
         }
         return [];
     }
@@ -85,7 +85,7 @@ internal sealed partial class StackAliases
     [GeneratedRegex(@"^(?=.{1,253}$)[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\z")]
     private static partial Regex ValidName();
 
-    /// <summary>A name that is meant to lead to a service on a network.</summary>
+    /// <summary>A name that should resolve to a service on a network.</summary>
     /// <param name="Source">the service whose key implies the name; null for a name that resolves anyway</param>
-    private sealed record Claim(string Service, string Network, string Name, Section? Source = null, string Key = "");
+    private sealed record NameUse(string Service, string Network, string Name, Section? Source = null, string Key = "");
 }

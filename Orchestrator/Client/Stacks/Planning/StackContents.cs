@@ -15,10 +15,10 @@ internal sealed class StackContents
     private readonly HashSet<string> _usedInBuilds = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _paths = new(StringComparer.Ordinal);
     private readonly string _kind;
-    private readonly StackReading _reading;
+    private readonly StackSources _reading;
 
     /// <param name="kind"><see cref="Secrets"/> or <see cref="Configs"/></param>
-    public StackContents(Section root, string kind, StackMarks marks, StackReading reading)
+    public StackContents(Section root, string kind, StackNaming marks, StackSources reading)
     {
         (_kind, _reading) = (kind, reading);
         // The managers reject names that differ only in case.
@@ -103,7 +103,7 @@ internal sealed class StackContents
         return null;
     }
 
-    private PlannedFile Plan(string key, Section content, StackMarks marks)
+    private PlannedFile Plan(string key, Section content, StackNaming marks)
     {
         if (ExternalName.Of(content, key) is { } external)
             return new PlannedFile(external, null, content.PlaceOf("external"));
@@ -122,7 +122,7 @@ internal sealed class StackContents
             content.Error("template_driver", "cannot be combined with driver: include the secret in a templated "
                 + "config or secret instead");
         content.Close();
-        StackMarks.CheckFileName(request.Name, content);
+        StackNaming.CheckFileName(request.Name, content);
         return new PlannedFile(request.Name, request, content.Place);
     }
 

@@ -14,13 +14,13 @@ internal sealed class StackNetworks
     private readonly SortedDictionary<string, PlannedNetwork> _used = new(StringComparer.Ordinal);
     private readonly ProblemList _problems;
 
-    public StackNetworks(Section root, StackMarks marks)
+    public StackNetworks(Section root, StackNaming marks)
     {
         _problems = root.Problems;
         foreach (var (key, network) in root.Parts("networks"))
             _known[key] = Plan(key, network, marks);
         foreach (var (key, network) in root.Parts("networks"))
-            StackMarks.CheckUnique(key, network, _known.ContainsKey);
+            StackNaming.CheckUnique(key, network, _known.ContainsKey);
         _known.TryAdd(Default, Create(marks.NameOf(Default), marks, root.Place));
     }
 
@@ -40,15 +40,15 @@ internal sealed class StackNetworks
         return network.Name;
     }
 
-    private static PlannedNetwork Create(string name, StackMarks marks, ComposePlace place) =>
+    private static PlannedNetwork Create(string name, StackNaming marks, ComposePlace place) =>
         new(name, new NetworkCreateDto { Name = name, Driver = Overlay, Labels = marks.Label(null) }, place);
 
-    private static PlannedNetwork Plan(string key, Section network, StackMarks marks)
+    private static PlannedNetwork Plan(string key, Section network, StackNaming marks)
     {
         if (ExternalName.Of(network, key) is { } external)
-            return new PlannedNetwork(StackMarks.WithoutDots(external), null, network.PlaceOf("external"));
-        var name = network.Text("name") is { } stated ? StackMarks.WithoutDots(stated) : marks.HostNameOf(key);
-        StackMarks.CheckName(name, network);
+            return new PlannedNetwork(StackNaming.WithoutDots(external), null, network.PlaceOf("external"));
+        var name = network.Text("name") is { } stated ? StackNaming.WithoutDots(stated) : marks.HostNameOf(key);
+        StackNaming.CheckName(name, network);
         var driver = network.Text("driver") ?? Overlay;
         var options = network.Map("driver_opts");
         if (driver == Bridge)

@@ -2,14 +2,14 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>The service names that the files declare.</summary>
+/// <summary>Plans <c>x-swarmnet-names</c>: DNS names that resolve to services, like Kubernetes Services.</summary>
 internal static class StackServiceNames
 {
     public static ImmutableArray<PlannedServiceName> Plan(
         Section root, Stack stack, ImmutableArray<PlannedService> services)
     {
         var names = root.Parts("x-swarmnet-names").ToArray();
-        string[] defined = names.Length == 0 ? [] : [.. root.Part("services")?.Entries.Select(one => one.Key) ?? []];
+        string[] defined = names.Length == 0 ? [] : [.. root.Part("services")?.Entries.Select(pair => pair.Key) ?? []];
         return [.. names.Select(name => Plan(name.Key, name.Value, stack, services, defined))];
     }
 

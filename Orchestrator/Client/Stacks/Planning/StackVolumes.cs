@@ -12,7 +12,7 @@ internal sealed class StackVolumes
     private readonly HashSet<string> _mounted = [];
     private readonly ProblemList _problems;
 
-    public StackVolumes(Section root, StackMarks marks)
+    public StackVolumes(Section root, StackNaming marks)
     {
         _problems = root.Problems;
         foreach (var (key, volume) in root.Parts("volumes"))
@@ -57,7 +57,7 @@ internal sealed class StackVolumes
         return [.. planned];
     }
 
-    private static StackVolume Plan(string key, Section volume, StackMarks marks)
+    private static StackVolume Plan(string key, Section volume, StackNaming marks)
     {
         if (ExternalName.Of(volume, key) is { } external)
             return new StackVolume(external, new VolumeOptionsDto(), IsExternal: true);
@@ -77,7 +77,7 @@ internal sealed class StackVolumes
         return planned;
     }
 
-    /// <summary>It belongs to one task, so it needs neither the stack's prefix nor its labels.</summary>
+    /// <summary>A scratch volume belongs to one task, so it needs neither the stack's prefix nor its labels.</summary>
     private static StackVolume Scratch(string key, Section volume)
     {
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);

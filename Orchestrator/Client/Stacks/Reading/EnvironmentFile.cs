@@ -26,7 +26,7 @@ internal sealed class EnvironmentFile
         (_text, _file, _outside, _values, _problems) = (text.ReplaceLineEndings("\n"), file, outside, values, problems);
 
     /// <param name="outside">variables that take precedence over those of the files during interpolation</param>
-    /// <param name="values">those of earlier files; gets this file's, with null for a name without a value</param>
+    /// <param name="values">the variables so far; receives this file's, with null for a name without a value</param>
     /// <param name="isRaw">everything after the separator is the value, including quotes</param>
     /// <param name="onRewritten">called with the name of each variable whose value differs from its raw text</param>
     public static void Read(
@@ -86,7 +86,7 @@ internal sealed class EnvironmentFile
             return RestOfLine();
         // Look for a comment before skipping leading spaces, because a leading " #" also starts one.
         var comment = RestOfLine().IndexOf(" #", StringComparison.Ordinal);
-        var plain = comment < 0 ? RestOfLine() : RestOfLine()[..comment];
+        var unquoted = comment < 0 ? RestOfLine() : RestOfLine()[..comment];
         Skip(RestOfLine().Length - RestOfLine().TrimStart().Length);
         var line = RestOfLine();
         if (line is ['"' or '\'', ..] && ReadQuoted(line[0], out var length) is { } quoted)
@@ -95,7 +95,7 @@ internal sealed class EnvironmentFile
             return line[0] == '\'' ? quoted.Replace("\\'", "'", StringComparison.Ordinal)
                 : Expand(Unescape(quoted), place);
         }
-        return Expand(plain.Trim(), place);
+        return Expand(unquoted.Trim(), place);
     }
 
     /// <returns>null when more than a comment follows the closing quote: then the quotes are part of the text</returns>
@@ -146,7 +146,7 @@ internal sealed class EnvironmentFile
     private string Expand(string text, ComposePlace place) => VariableText.Expand(
         text, name => _outside(name) ?? _values.GetValueOrDefault(name),
         name => _problems.Warning(place, $"the variable {name} is not set, so an empty string is used"),
-        // Without the name, which may be a part of a password.
+        // The warning omits the name, which may be part of a password.
         onKept: () => _problems.Warning(place, "a $ that no known variable follows is kept, although Docker Compose "
             + "would remove it with the next word: put the value in single quotes"));
 

@@ -49,136 +49,136 @@ internal static class FileMerge
             ["services.*.tmpfs"] = Lists,
         }.ToFrozenDictionary();
 
-    public static YamlMap Merge(YamlMap below, YamlMap above, string path = "")
+    public static YamlMap Merge(YamlMap lower, YamlMap upper, string path = "")
     {
         var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
-        foreach (var entry in below.Entries)
+        foreach (var entry in lower.Entries)
             entries[entry.Key] = entry;
-        foreach (var entry in above.Entries)
+        foreach (var entry in upper.Entries)
             if (entry.Value.Mark == YamlMark.Reset)
                 entries.Remove(entry.Key);
             else if (entries.TryGetValue(entry.Key, out var before))
                 entries[entry.Key] = entry with { Value = Merge(before.Value, entry.Value, Below(path, entry.Key)) };
             else
                 entries[entry.Key] = entry;
-        return new YamlMap([.. entries.Values], above.Place);
+        return new YamlMap([.. entries.Values], upper.Place);
     }
 
     /// <summary>The path of a value: <c>services.*.image</c>.</summary>
     public static string Below(string path, string key) =>
         path.Length == 0 ? key : Named.Contains(path) ? $"{path}.*" : $"{path}.{key}";
 
-    private static YamlValue Merge(YamlValue below, YamlValue above, string path) => (below, above) switch
+    private static YamlValue Merge(YamlValue lower, YamlValue upper, string path) => (lower, upper) switch
     {
-        _ when above.Mark == YamlMark.Override || below.IsNull => above,
-        _ when above.IsNull => below,
-        _ when Rules.TryGetValue(path, out var rule) => rule(below, above, path),
+        _ when upper.Mark == YamlMark.Override || lower.IsNull => upper,
+        _ when upper.IsNull => lower,
+        _ when Rules.TryGetValue(path, out var rule) => rule(lower, upper, path),
         (YamlMap first, YamlMap second) => Merge(first, second, path),
-        (YamlList, YamlList) => Lists(below, above, path),
-        _ => above,
+        (YamlList, YamlList) => Lists(lower, upper, path),
+        _ => upper,
     };
 
-    private static YamlValue Replace(YamlValue below, YamlValue above, string path) => above;
+    private static YamlValue Replace(YamlValue lower, YamlValue upper, string path) => upper;
 
-    private static YamlValue Build(YamlValue below, YamlValue above, string path) =>
-        ShortForms.Build(below) is YamlMap first && ShortForms.Build(above) is YamlMap second
+    private static YamlValue Build(YamlValue lower, YamlValue upper, string path) =>
+        ShortForms.Build(lower) is YamlMap first && ShortForms.Build(upper) is YamlMap second
             ? Merge(first, second, path)
-            : above;
+            : upper;
 
     /// <summary>Options are not merged if the log drivers differ.</summary>
-    private static YamlValue Logging(YamlValue below, YamlValue above, string path)
+    private static YamlValue Logging(YamlValue lower, YamlValue upper, string path)
     {
-        if (below is not YamlMap first || above is not YamlMap second)
-            return above;
-        var (one, other) = (Word(first, "driver"), Word(second, "driver"));
-        return one.Length == 0 || other.Length == 0 || one == other ? Merge(first, second, path) : above;
+        if (lower is not YamlMap first || upper is not YamlMap second)
+            return upper;
+        var (driver, other) = (TextOf(first, "driver"), TextOf(second, "driver"));
+        return driver.Length == 0 || other.Length == 0 || driver == other ? Merge(first, second, path) : upper;
     }
 
     /// <summary>A name without a value has a meaning too, so it replaces one with a value.</summary>
-    private static YamlValue Pairs(YamlValue below, YamlValue above, string path)
+    private static YamlValue Pairs(YamlValue lower, YamlValue upper, string path)
     {
-        if (ShortForms.Pairs(below) is not { } first || ShortForms.Pairs(above) is not { } second)
-            return above;
+        if (ShortForms.Pairs(lower) is not { } first || ShortForms.Pairs(upper) is not { } second)
+            return upper;
         var entries = new OrderedDictionary<string, YamlEntry>(StringComparer.Ordinal);
         foreach (var entry in first.Entries.Concat(second.Entries))
             if (entry.Value.Mark == YamlMark.Reset)
                 entries.Remove(entry.Key);
             else
                 entries[entry.Key] = entry;
-        return new YamlMap([.. entries.Values], above.Place);
+        return new YamlMap([.. entries.Values], upper.Place);
     }
 
-    private static YamlValue Names(YamlValue below, YamlValue above, string path) =>
-        ShortForms.Names(below) is { } first && ShortForms.Names(above) is { } second
+    private static YamlValue Names(YamlValue lower, YamlValue upper, string path) =>
+        ShortForms.Names(lower) is { } first && ShortForms.Names(upper) is { } second
             ? Merge(first, second, path)
-            : above;
+            : upper;
 
-    private static YamlList Lists(YamlValue below, YamlValue above, string path) =>
-        Joined(below, above, item => item is YamlText text ? text.Text : null);
+    private static YamlList Lists(YamlValue lower, YamlValue upper, string path) =>
+        Joined(lower, upper, item => item is YamlText text ? text.Text : null);
 
     /// <summary>For lists whose order counts: a repeated item keeps its first position.</summary>
     private static Func<YamlValue, YamlValue, string, YamlValue> Appended(Func<YamlValue, string?> keyOf) =>
-        (below, above, _) => new YamlList(
+        (lower, upper, _) => new YamlList(
             [
-                .. ShortForms.List(below).Items.Concat(ShortForms.List(above).Items)
+                .. ShortForms.List(lower).Items.Concat(ShortForms.List(upper).Items)
                     .DistinctBy(item => keyOf(item) ?? (object)item),
             ],
-            above.Place);
+            upper.Place);
 
-    private static YamlList Ports(YamlValue below, YamlValue above, string path) => WarnIfShorter(
-        Joined(below, above, PortKey), Joined(below, above, port => $"{PortKey(port)} {PortOf(port).Target}"), below,
+    private static YamlList Ports(YamlValue lower, YamlValue upper, string path) => WarnIfShorter(
+        Joined(lower, upper, PortKey), Joined(lower, upper, port => $"{PortKey(port)} {PortOf(port).Target}"), lower,
         "published port");
 
-    /// <param name="merged">as by <c>docker stack deploy</c></param>
-    /// <param name="byCompose">as by Docker Compose</param>
-    private static YamlList WarnIfShorter(YamlList merged, YamlList byCompose, YamlValue below, string key) =>
+    /// <param name="merged">the result under the rules of <c>docker stack deploy</c></param>
+    /// <param name="byCompose">the result under the rules of Docker Compose</param>
+    private static YamlList WarnIfShorter(YamlList merged, YamlList byCompose, YamlValue lower, string key) =>
         merged with
         {
             Warning = merged.Items.Length < byCompose.Items.Length
                 ? $"an entry replaces an earlier one with the same {key}, although Docker Compose would keep both: "
                     + "list the wanted entries after !override"
-                : (below as YamlList)?.Warning,
+                : (lower as YamlList)?.Warning,
         };
 
     private static Func<YamlValue, YamlValue, string, YamlValue> Keyed(Func<YamlValue, string?> keyOf) =>
-        (below, above, _) => Joined(below, above, keyOf);
+        (lower, upper, _) => Joined(lower, upper, keyOf);
 
     /// <summary>
     /// A later secret or config replaces one with the same source, as in <c>docker stack</c>, or with the same target,
     /// as in Compose.
     /// </summary>
-    /// <param name="folder">of relative targets</param>
-    private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (below, above, _) =>
+    /// <param name="folder">the base of relative targets</param>
+    private static Func<YamlValue, YamlValue, string, YamlValue> Files(string folder) => (lower, upper, _) =>
     {
-        var merged = Joined(Joined(below, above, SourceKey), above, TargetKey);
-        return WarnIfShorter(merged, Joined(below, above, TargetKey), below, "source");
+        var merged = Joined(Joined(lower, upper, SourceKey), upper, TargetKey);
+        return WarnIfShorter(merged, Joined(lower, upper, TargetKey), lower, "source");
 
         string? TargetKey(YamlValue item) =>
-            (item is YamlMap map && Word(map, "target") is { Length: > 0 } own ? own : SourceKey(item)) is { } name
+            (item is YamlMap map && TextOf(map, "target") is { Length: > 0 } own ? own : SourceKey(item)) is { } name
                 ? Path.Combine(folder, name)
                 : null;
     };
 
-    private static YamlValue Hosts(YamlValue below, YamlValue above, string path) =>
-        below is YamlMap first && above is YamlMap second
+    private static YamlValue Hosts(YamlValue lower, YamlValue upper, string path) =>
+        lower is YamlMap first && upper is YamlMap second
             ? Merge(first, second, path)
-            : Joined(ShortForms.Hosts(below), ShortForms.Hosts(above), item =>
+            : Joined(ShortForms.Hosts(lower), ShortForms.Hosts(upper), item =>
                 (item as YamlText)?.Text.Replace('=', ':'));
 
     /// <param name="keyOf">a later item replaces earlier ones with the same key; null never matches</param>
-    private static YamlList Joined(YamlValue below, YamlValue above, Func<YamlValue, string?> keyOf)
+    private static YamlList Joined(YamlValue lower, YamlValue upper, Func<YamlValue, string?> keyOf)
     {
-        var later = ShortForms.List(above).Items;
+        var later = ShortForms.List(upper).Items;
         var keys = later.Select(keyOf).OfType<string>().ToHashSet(StringComparer.Ordinal);
-        var kept = ShortForms.List(below).Items.Where(item => keyOf(item) is not { } key || !keys.Contains(key));
-        return new YamlList([.. kept, .. later], above.Place);
+        var kept = ShortForms.List(lower).Items.Where(item => keyOf(item) is not { } key || !keys.Contains(key));
+        return new YamlList([.. kept, .. later], upper.Place);
     }
 
     private static ShortPort PortOf(YamlValue port) => port switch
     {
         YamlText text => ShortPort.Of(text.Text),
         YamlMap map => new ShortPort(
-            Word(map, "host_ip"), Word(map, "published"), Word(map, "target"), Word(map, "protocol")),
+            TextOf(map, "host_ip"), TextOf(map, "published"), TextOf(map, "target"), TextOf(map, "protocol")),
         _ => default,
     };
 
@@ -194,7 +194,7 @@ internal static class FileMerge
     private static string? MountKey(YamlValue mount) => mount switch
     {
         YamlText text => ShortMount.Of(text.Text).Target.TrimEnd('/'),
-        YamlMap map => Word(map, "target").TrimEnd('/'),
+        YamlMap map => TextOf(map, "target").TrimEnd('/'),
         _ => null,
     };
 
@@ -204,16 +204,16 @@ internal static class FileMerge
     private static string? DeviceKey(YamlValue device) => device switch
     {
         YamlText text => text.Text.Split(':') is [_, ['/', ..] target, ..] ? target : text.Text.Split(':')[0],
-        YamlMap map => Word(map, "target") is { Length: > 0 } target ? target : Word(map, "source"),
+        YamlMap map => TextOf(map, "target") is { Length: > 0 } target ? target : TextOf(map, "source"),
         _ => null,
     };
 
     private static string? SourceKey(YamlValue reference) => reference switch
     {
         YamlText text => text.Text,
-        YamlMap map => Word(map, "source"),
+        YamlMap map => TextOf(map, "source"),
         _ => null,
     };
 
-    private static string Word(YamlMap map, string key) => map.Find(key) is YamlText text ? text.Text : "";
+    private static string TextOf(YamlMap map, string key) => map.Find(key) is YamlText text ? text.Text : "";
 }

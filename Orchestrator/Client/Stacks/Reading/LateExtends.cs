@@ -33,7 +33,7 @@ internal static class LateExtends
         return late;
     }
 
-    /// <summary>Those that the service names without a file, directly or not.</summary>
+    /// <summary>The services in the same file that the service extends, directly or transitively.</summary>
     private static HashSet<string> BasesOf(string service, YamlMap section)
     {
         var bases = new HashSet<string>(StringComparer.Ordinal);

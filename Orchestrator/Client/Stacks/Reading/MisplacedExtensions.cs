@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
-/// <summary>Compose accepts any extension, so a misplaced one of swarmnet causes only a warning.</summary>
+/// <summary>Compose accepts any extension, so a misplaced <c>x-swarmnet</c> key causes only a warning.</summary>
 internal static class MisplacedExtensions
 {
     public const string Advice = "Write x-swarmnet-backup in an entry of the top-level volumes, and "

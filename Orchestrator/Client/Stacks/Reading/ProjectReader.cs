@@ -36,9 +36,9 @@ internal sealed class ProjectReader
             own.Add(next.Without("include"));
         }
         var late = LateExtends.Find(own, _problems);
-        var merged = own.Select(file => WithExtensions(file, late))
+        var merged = own.Select(file => ResolveExtends(file, late))
             .Aggregate((all, next) => FileMerge.Merge(all, next));
-        var model = WithExtensions(merged, skipped: []);
+        var model = ResolveExtends(merged, skipped: []);
         return included.Count == 0 ? model : Override(included.Aggregate(Join), model);
     }
 
@@ -103,10 +103,10 @@ internal sealed class ProjectReader
             if (section.Value is not YamlMap others || Interpolation.IsUnread(section.Key))
                 continue;
             var own = model.Find(section.Key) as YamlMap ?? new YamlMap([], section.Value.Place);
-            var there = own.Entries.ToDictionary(entry => entry.Key, entry => entry.KeyPlace, StringComparer.Ordinal);
+            var seen = own.Entries.ToDictionary(entry => entry.Key, entry => entry.KeyPlace, StringComparer.Ordinal);
             var added = new List<YamlEntry>();
             foreach (var entry in others.Entries)
-                if (!there.TryGetValue(entry.Key, out var place))
+                if (!seen.TryGetValue(entry.Key, out var place))
                     added.Add(entry);
                 else if (place != entry.KeyPlace)
                     _problems.Error(place, $"{section.Key}.{entry.Key} is also defined in the included file "
@@ -117,7 +117,7 @@ internal sealed class ProjectReader
         return model;
     }
 
-    private YamlMap WithExtensions(YamlMap model, HashSet<string> skipped)
+    private YamlMap ResolveExtends(YamlMap model, HashSet<string> skipped)
     {
         if (model.Find("services") is not YamlMap services)
             return model;
@@ -149,7 +149,7 @@ internal sealed class ProjectReader
                 extends.Place, $"the service extends itself, or extends is nested more than {MaxDepth} deep");
         WarnOfUnknownKeys(extends, Extends, "service", "file");
         var name = extends is YamlMap map ? map.Find("service") : extends;
-        if (name is not YamlText { Text: var wanted })
+        if (name is not YamlText { Text: var baseName })
         {
             _problems.Error(extends.Place, "extends requires a service name, as in extends: { service: base }");
             return own;
@@ -160,10 +160,10 @@ internal sealed class ProjectReader
                 return own;
             siblings = other;
         }
-        if (siblings.Find(wanted) is YamlMap found)
+        if (siblings.Find(baseName) is YamlMap found)
             return FileMerge.Merge(Extended(found, siblings, depth + 1), own, FileMerge.Service);
-        _problems.Error(name.Place, $"cannot extend service {wanted}: it is not defined. "
-            + Suggestions.DidYouMean(Shown.Short(wanted), siblings.Entries.Select(entry => entry.Key)));
+        _problems.Error(name.Place, $"cannot extend service {baseName}: it is not defined. "
+            + Suggestions.DidYouMean(Shown.Short(baseName), siblings.Entries.Select(entry => entry.Key)));
         return own;
     }
 

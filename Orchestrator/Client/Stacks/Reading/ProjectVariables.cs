@@ -1,15 +1,16 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>Variables for interpolation. The caller's environment takes precedence over <c>.env</c>.</summary>
-internal sealed class ProjectVariables(Func<string, string?> outside, IReadOnlyDictionary<string, string?> own)
+internal sealed class ProjectVariables(Func<string, string?> environment, IReadOnlyDictionary<string, string?> own)
 {
     public const string DefaultFile = ".env";
 
     /// <summary>Disables interpolation.</summary>
     public bool AreLiteral { get; init; }
 
-    public string? Find(string name) => outside(name) ?? own.GetValueOrDefault(name);
+    public string? Find(string name) => environment(name) ?? own.GetValueOrDefault(name);
 
+    /// <summary>Adds the variables of env files, with lower precedence than the current ones.</summary>
     /// <param name="files">full paths</param>
     /// <param name="named">the location that refers to the files</param>
     /// <param name="areNeeded">a missing file is an error</param>

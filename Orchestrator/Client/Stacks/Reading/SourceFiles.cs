@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Stacks.Reading;
 internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
 {
     public const int Largest = 1_000_000;
-    public const int LargestTogether = 64_000_000;
+    public const int MaxCombinedBytes = 64_000_000;
 
     private const int MaxFiles = 500;
 
@@ -43,8 +43,8 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
             if (content is null && isNeeded)
                 problems.Error(named, $"file {path} does not exist");
             _bytes += content?.Length ?? 0;
-            if (_bytes > LargestTogether)
-                throw problems.Fatal(named, $"the files exceed the total limit of {LargestTogether / 1_000_000} MB");
+            if (_bytes > MaxCombinedBytes)
+                throw problems.Fatal(named, $"the files exceed the total limit of {MaxCombinedBytes / 1_000_000} MB");
             if (content is null || content.Length <= most)
                 return content;
             problems.Error(named, $"{path} is too large ({content.Length} bytes): the limit is {most} bytes");

@@ -11,7 +11,7 @@ internal sealed class YamlWriter(bool dollarsAreText)
     private const string Indent = "  ";
 
     /// <summary>The characters allowed in an unquoted scalar. A trailing colon still needs quotes.</summary>
-    private static readonly SearchValues<char> Plain =
+    private static readonly SearchValues<char> UnquotedChars =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_./@+-:=$");
 
     /// <summary>Words that other YAML parsers read as a Boolean or null.</summary>
@@ -30,7 +30,7 @@ internal sealed class YamlWriter(bool dollarsAreText)
         YamlMap { Entries.IsEmpty: false } map => map.Entries.SelectMany(Lines),
         YamlList { Items.IsEmpty: false } list => list.Items.SelectMany(item =>
             Lines(item).Select((line, at) => (at == 0 ? "- " : Indent) + line)),
-        _ => [Short(value)],
+        _ => [Inline(value)],
     };
 
     private IEnumerable<string> Lines(YamlEntry entry)
@@ -38,10 +38,10 @@ internal sealed class YamlWriter(bool dollarsAreText)
         var name = Quoted(entry.Key, isText: true) + ":";
         return entry.Value is YamlMap { Entries.IsEmpty: false } or YamlList { Items.IsEmpty: false }
             ? Lines(entry.Value).Select(line => Indent + line).Prepend(name)
-            : [$"{name} {Short(entry.Value)}"];
+            : [$"{name} {Inline(entry.Value)}"];
     }
 
-    private string Short(YamlValue value) => value switch
+    private string Inline(YamlValue value) => value switch
     {
         { IsNull: true } => "null",
         YamlText text => Quoted(
@@ -52,15 +52,15 @@ internal sealed class YamlWriter(bool dollarsAreText)
 
     private static string Quoted(string text, bool isText)
     {
-        var isPlain = text.Length > 0 && text.AsSpan().IndexOfAnyExcept(Plain) < 0 && text[^1] != ':'
+        var isSafe = text.Length > 0 && text.AsSpan().IndexOfAnyExcept(UnquotedChars) < 0 && text[^1] != ':'
             && text[0] is not ('-' or '@' or ':' or '=');
-        var isOther = isText && text.Length > 0
+        var looksNonString = isText && text.Length > 0
             && (!(char.IsAsciiLetter(text[0]) || text[0] is '/' or '_' or '$')
                 || Keywords.Contains(text, StringComparer.OrdinalIgnoreCase));
-        if (isPlain && !isOther)
+        if (isSafe && !looksNonString)
             return text;
         // A negative number stays unquoted.
-        if (!isText && text is ['-', _, ..] && text.AsSpan(1).IndexOfAnyExcept(Plain) < 0)
+        if (!isText && text is ['-', _, ..] && text.AsSpan(1).IndexOfAnyExcept(UnquotedChars) < 0)
             return text;
         var quoted = new StringBuilder("\"");
         foreach (var ch in text)

@@ -41,7 +41,7 @@ public sealed record Forecast(ForecastModel Model, double Error, double NaiveErr
         var peak = float.NaN;
         for (var step = (int)from; step <= last; step++)
             peak = float.MaxNumber(peak, values[step]);
-        // A mean between those of its neighbours can hide a jump, and then shows how early in the step it happens.
+        // A step's mean between those of its neighbours may hide a jump. It then shows how early in the step that is.
         var (before, after) = (values[last - 1], values[last + 1]);
         if (after > before && until - last >= (after - values[last]) / (after - before))
             peak = float.MaxNumber(peak, after);

@@ -23,7 +23,7 @@ public static class Forecaster
     /// <summary>A forecast outlasts one late refresh, and then expires.</summary>
     private const int SpareSteps = 3;
 
-    /// <summary>The shares of the latest deviation from a pattern that may be expected to persist.</summary>
+    /// <summary>The fractions of the latest deviation from a pattern that a model may expect to persist.</summary>
     private static readonly float[] Persistences = [0, 0.5f, 1];
 
     /// <summary>Predicts the value at <paramref name="target"/> from those up to <paramref name="origin"/>.</summary>
@@ -68,7 +68,7 @@ public static class Forecaster
 
         // Keeps the ratio of two values near zero from scaling a whole pattern.
         var damping = Math.Max(0.05f * mean, 1e-9f);
-        // Seven days outvote a weekend. Three follow a new schedule, such as daylight saving time, after two days.
+        // The median of 7 days hides a weekend. That of 3 follows a shift, such as daylight saving time, in two days.
         (ForecastModel Model, Func<int, float> At)[] patterns =
         [
             (ForecastModel.Daily, step => MedianOfDays(values, step, 7)),
@@ -109,7 +109,7 @@ public static class Forecaster
         return LowerMedian(earlier, atLeast: 2);
     }
 
-    /// <summary>A single week cannot outvote a spike, so the other days at the same time limit the value.</summary>
+    /// <summary>The value a week earlier. That may be a spike, so the other days at the same time cap it.</summary>
     private static float WeekBefore(float[] values, int step)
     {
         var highest = float.NaN;
@@ -147,10 +147,10 @@ public static class Forecaster
         {
             if (float.IsNaN(value))
                 continue;
-            var place = count++;
-            for (; place > 0 && values[place - 1] > value; place--)
-                values[place] = values[place - 1];
-            values[place] = value;
+            var index = count++;
+            for (; index > 0 && values[index - 1] > value; index--)
+                values[index] = values[index - 1];
+            values[index] = value;
         }
         return count < atLeast ? float.NaN : values[(count - 1) / 2];
     }

@@ -6,7 +6,7 @@ namespace Orchestrator.Control.Autoscaling.Forecasting;
 /// <summary>The forecasts of one autoscaled service, and the replicas that they call for.</summary>
 public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
 {
-    /// <summary>Per second. Fewer predicted requests neither wake a service nor keep it awake.</summary>
+    /// <summary>Per second. A lower predicted rate neither scales a service up from zero nor keeps it up.</summary>
     private const double WakingRequests = 1.0 / 60;
 
     /// <summary>The history receives the last samples of a step a little after its end.</summary>
@@ -47,7 +47,7 @@ public sealed record ServiceForecast(ImmutableArray<MetricForecast> Metrics)
             foreach (var target in policy.Targets.Where(target => target.Metric == metric))
             {
                 var needed = peak / target.PerTask(spec);
-                // An idle task uses CPU and memory too, which would keep it awake by its own history.
+                // An idle task uses CPU and memory too, so its own history would prevent scaling to zero.
                 if (needed <= 1 || !double.IsFinite(needed))
                     continue;
                 var replicas = int.CreateSaturating(Math.Ceiling(needed));

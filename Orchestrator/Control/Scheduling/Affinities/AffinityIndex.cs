@@ -4,7 +4,7 @@ using Orchestrator.Core.Scheduling;
 
 namespace Orchestrator.Control.Scheduling.Affinities;
 
-/// <summary>Finds the nodes that match affinities, from the state and this run's placements.</summary>
+/// <summary>Finds the nodes that match the affinities of a task group, including this run's placements.</summary>
 /// <param name="state">the view of one namespace</param>
 internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, RunPlacements placed)
 {
@@ -17,7 +17,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     public GroupAffinities For(SchedulingRequest request)
     {
-        var parsed = AffinityCarriers.Parsed(request.Spec);
+        var parsed = PlacementLabels.Parsed(request.Spec);
         if (parsed.All.IsEmpty && !parsed.HasUnreadable)
             return GroupAffinities.None;
         return new GroupAffinities(
@@ -25,7 +25,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     }
 
     /// <summary>The services that the group has a hard, positive affinity to.</summary>
-    public IEnumerable<ServiceId> NeededBy(SchedulingRequest request) => AffinityCarriers.Parsed(request.Spec).All
+    public IEnumerable<ServiceId> NeededBy(SchedulingRequest request) => PlacementLabels.Parsed(request.Spec).All
         .Where(affinity => affinity is { IsSoft: false, IsNegative: false })
         .SelectMany(affinity => affinity.Key switch
         {
@@ -35,7 +35,6 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             _ => ServicesOf(affinity, request),
         });
 
-    /// <summary>The nodes in one topology domain.</summary>
     public IEnumerable<int> NodesIn(NodeAttribute topology, string place)
     {
         if (!_domains.TryGetValue(topology.Key, out var nodes))
@@ -45,7 +44,6 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return nodes[place];
     }
 
-    /// <summary>The nodes that lack the topology key.</summary>
     public IEnumerable<int> NodesWithout(NodeAttribute topology) => table.All.ToArray()
         .Where(candidate => topology.ValueOf(candidate.Node) is null).Select(candidate => candidate.Index);
 
@@ -71,7 +69,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         return term;
     }
 
-    /// <summary>A stopped container attracts, as in classic Swarm, but does not repel.</summary>
+    /// <summary>A stopped container matches affinities, as in classic Swarm, but not anti-affinities.</summary>
     private static bool Names(Affinity affinity, StandaloneContainer container) =>
         (container.IsActive || !affinity.IsNegative) && affinity.Key switch
         {
@@ -82,17 +80,17 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
             _ => false,
         };
 
-    /// <param name="lostToo">includes lost nodes, where replaced tasks may still be running</param>
-    private IEnumerable<int> NodesOf(ServiceId service, bool lostToo) => state.PlacedOf(service)
-        .Select(held => table.Find(held.Key)).OfType<Candidate>()
-        .Where(candidate => lostToo || candidate.Node.IsReady || IsWanted(service, candidate))
+    /// <param name="includeLost">includes lost nodes, where replaced tasks may still be running</param>
+    private IEnumerable<int> NodesOf(ServiceId service, bool includeLost) => state.PlacedOf(service)
+        .Select(usage => table.Find(usage.Key)).OfType<Candidate>()
+        .Where(candidate => includeLost || candidate.Node.IsReady || HasDesiredTask(service, candidate))
         .Select(candidate => candidate.Index)
-        .Concat(placed.Of(service).Select(one => one.Node));
+        .Concat(placed.Of(service).Select(entry => entry.Node));
 
-    private bool IsWanted(ServiceId service, Candidate candidate) => state.TasksOn(candidate.Node.Id).Values
+    private bool HasDesiredTask(ServiceId service, Candidate candidate) => state.TasksOn(candidate.Node.Id).Values
         .Any(task => task.ServiceId == service && task.Desired <= TaskState.Complete && !HasReplacement(task));
 
-    /// <summary>A task on a lost node stays wanted until its replacement runs, and must not attract that one.</summary>
+    /// <summary>A task on a lost node stays desired until its replacement runs, and must not attract it.</summary>
     private bool HasReplacement(ServiceTask task) => state.TasksOf(task.ServiceId).Values
         .Any(other => other.Id != task.Id && other.Place == task.Place && other.Desired <= TaskState.Complete);
 
@@ -123,7 +121,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     /// <summary>The services that match the affinity, possibly including the group's own.</summary>
     private ImmutableArray<ServiceId> ServicesOf(Affinity affinity, SchedulingRequest request)
     {
-        var key = affinity.NamesSelf ? $"{affinity.Text}\n{request.Service.Value}" : affinity.Text;
+        var key = affinity.IncludesSelf ? $"{affinity.Text}\n{request.Service.Value}" : affinity.Text;
         if (!_services.TryGetValue(key, out var services))
             _services.Add(key, services = FindServices(affinity, request));
         return services;
@@ -131,13 +129,13 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
 
     private ImmutableArray<ServiceId> FindServices(Affinity affinity, SchedulingRequest request)
     {
-        if (affinity is { Key: AffinityKey.Service, PlainValue: { } name })
+        if (affinity is { Key: AffinityKey.Service, LiteralValue: { } name })
         {
-            var named = affinity.NamesSelf ? state.Service(request.Service) : state.ResolveService(name);
+            var named = affinity.IncludesSelf ? state.Service(request.Service) : state.ResolveService(name);
             return named is not null && Names(affinity, named.Id, named.Spec, request) ? [named.Id] : [];
         }
-        var all = affinity is { Key: AffinityKey.Label or AffinityKey.Stack, PlainValue: { } value }
-            ? ValuesOf(affinity, value, request).SelectMany(each => ServicesByLabel(affinity.Label)[each]).Distinct()
+        var all = affinity is { Key: AffinityKey.Label or AffinityKey.Stack, LiteralValue: { } value }
+            ? ValuesOf(affinity, value, request).SelectMany(item => ServicesByLabel(affinity.Label)[item]).Distinct()
             : state.Services.Values;
         return
         [
@@ -146,7 +144,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     }
 
     private static IEnumerable<string> ValuesOf(Affinity affinity, string value, SchedulingRequest request) =>
-        affinity.NamesSelf ? [value, .. LabelsOf(request.Spec, affinity.Label)] : [value];
+        affinity.IncludesSelf ? [value, .. LabelsOf(request.Spec, affinity.Label)] : [value];
 
     private ILookup<string, Service> ServicesByLabel(string label)
     {
@@ -161,9 +159,9 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         affinity.Key switch
         {
             AffinityKey.Service =>
-                affinity.Names([spec.Name, id.Value]) || (affinity.NamesSelf && id == request.Service),
+                affinity.Names([spec.Name, id.Value]) || (affinity.IncludesSelf && id == request.Service),
             AffinityKey.Stack => affinity.Names(LabelsOf(spec, affinity.Label))
-                || (affinity.NamesSelf && LabelsOf(spec, affinity.Label) is [var stack, ..]
+                || (affinity.IncludesSelf && LabelsOf(spec, affinity.Label) is [var stack, ..]
                     && LabelsOf(request.Spec, affinity.Label).Contains(stack)),
             AffinityKey.Label => affinity.Names(LabelsOf(spec, affinity.Label)),
             AffinityKey.Task => affinity.Names([spec.Name]),
@@ -197,7 +195,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
     {
         var slot = state.NameOf(task);
         var container = task.Status.Container?.ContainerId ?? task.Id.Value;
-        // A container of classic Swarm is a service here: its name stands for all of its tasks.
+        // A classic Swarm container corresponds to a service, so the service name matches all of its tasks.
         return affinity.Names([state.SpecOf(task).Name, slot, $"{slot}.{task.Id.Value}", task.Id.Value, container]);
     }
 }

@@ -14,7 +14,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
     public Affinity Affinity => affinity;
 
     /// <summary>
-    /// Nothing matches yet, but the group's own tasks will. Its first task may go to any domain, or none could start.
+    /// Nothing matches yet, but the group's own tasks will. The first task may use any domain, or none could start.
     /// </summary>
     private bool IsOpen => matchesOwn && !affinity.IsNegative
         && (affinity.Topology is null ? _nodes.Count : _domains.Count) == 0;
@@ -22,7 +22,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
     /// <summary>Only nodes with a match are eligible.</summary>
     public bool IsBound => !affinity.IsNegative && !affinity.IsSoft && !IsOpen;
 
-    public bool IsMetWhereNothingMatches => affinity.IsNegative || IsOpen;
+    public bool IsMetWithoutMatch => affinity.IsNegative || IsOpen;
 
     public bool MatchesOwn => matchesOwn;
 
@@ -47,7 +47,7 @@ internal sealed class AffinityTerm(Affinity affinity, bool matchesOwn, Candidate
     }
 
     /// <summary>The nodes in the same domain as this node.</summary>
-    public IEnumerable<int> NodesAround(Candidate candidate, AffinityIndex index)
+    public IEnumerable<int> NodesInDomainOf(Candidate candidate, AffinityIndex index)
     {
         if (affinity.Topology is not { } topology)
             return [candidate.Index];

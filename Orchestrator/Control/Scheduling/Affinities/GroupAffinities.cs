@@ -15,7 +15,7 @@ internal sealed class GroupAffinities
     public GroupAffinities(ImmutableArray<AffinityTerm> terms, AffinityIndex index, bool isImpossible)
     {
         (_terms, _index, _isImpossible) = (terms, index, isImpossible);
-        DefaultUnmetSoftCount = CountUnmetOfUnknown();
+        DefaultUnmetSoftCount = CountDefaultUnmet();
     }
 
     private GroupAffinities() => _terms = [];
@@ -38,7 +38,7 @@ internal sealed class GroupAffinities
     }
 
     /// <summary>The nodes that rank differently from a node without any match.</summary>
-    public IEnumerable<int> NodesApart() => _terms.Where(SetsApart).SelectMany(term => term.NodesApart(_index!));
+    public IEnumerable<int> NodesApart() => _terms.Where(AffectsRank).SelectMany(term => term.NodesApart(_index!));
 
     public bool AreMet(Candidate candidate) => !_isImpossible && FirstUnmet(candidate) is null;
 
@@ -67,14 +67,14 @@ internal sealed class GroupAffinities
             return NoNodes;
         var changed = new List<int>();
         foreach (var term in _terms)
-            if (term.MatchesOwn && term.Add(candidate) && SetsApart(term))
-                changed.AddRange(term.NodesAround(candidate, _index!));
-        DefaultUnmetSoftCount = CountUnmetOfUnknown();
+            if (term.MatchesOwn && term.Add(candidate) && AffectsRank(term))
+                changed.AddRange(term.NodesInDomainOf(candidate, _index!));
+        DefaultUnmetSoftCount = CountDefaultUnmet();
         return changed;
     }
 
-    /// <summary>A hard affinity that is negative only excludes nodes, which the filter does.</summary>
-    private static bool SetsApart(AffinityTerm term) => term.Affinity.IsSoft || !term.Affinity.IsNegative;
+    /// <summary>A hard anti-affinity does not affect ranks: the filter excludes the matching nodes.</summary>
+    private static bool AffectsRank(AffinityTerm term) => term.Affinity.IsSoft || !term.Affinity.IsNegative;
 
-    private int CountUnmetOfUnknown() => _terms.Count(term => term.Affinity.IsSoft && !term.IsMetWhereNothingMatches);
+    private int CountDefaultUnmet() => _terms.Count(term => term.Affinity.IsSoft && !term.IsMetWithoutMatch);
 }

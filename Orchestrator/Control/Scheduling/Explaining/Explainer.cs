@@ -49,7 +49,7 @@ public sealed class Explainer
                 : null,
             Nodes = _table.Count,
             Fitting = ordered.Count,
-            Alike = AlikeOf(group, ordered),
+            Alike = CountTied(group, ordered),
             Best = [.. ordered.Take(Explanation.MaxFitting)
                 .Select(node => new FittingNode(node.Candidate.Node, node.ScoreIn(group)))],
             Refusals = [.. RefusalReason.ByCount(counts)
@@ -60,7 +60,7 @@ public sealed class Explainer
         };
     }
 
-    /// <summary>Whether this node takes the next task of this revision.</summary>
+    /// <summary>Whether this node would accept the next task of this revision.</summary>
     public NodeVerdict VerdictOf(ServiceRevision revision, Node node, ServiceTask? task = null)
     {
         var group = StandingOf(revision, task);
@@ -81,32 +81,32 @@ public sealed class Explainer
         return without is null ? null : new Explainer(without, now, usage).VerdictOf(revision, node, task);
     }
 
-    private SpecialNodes StandingOf(ServiceRevision revision, ServiceTask? task)
+    private GroupNodes StandingOf(ServiceRevision revision, ServiceTask? task)
     {
         _run.Retained.LendTo(revision.ServiceId, static _ => true);
         var group = _run.StandingOf(new SchedulingRequest(revision.ServiceId, revision.Number, revision.Spec, _state));
         if (!revision.Spec.Template.HasMounts())
             return group;
         task ??= _state.TasksOf(revision.ServiceId).Values
-            .Where(one => one.Revision == revision.Number && _state.IsUnplaced(one)).MinBy(one => one.Slot)
+            .Where(t => t.Revision == revision.Number && _state.IsUnplaced(t)).MinBy(t => t.Slot)
             ?? new ServiceTask { Id = default, ServiceId = revision.ServiceId, Revision = revision.Number, Slot = 1 };
         if (!revision.Spec.Mode.IsPerNode || task.OnlyNode is not null)
             group.Data = _run.Volumes.Locate(task);
         return group;
     }
 
-    private static int AlikeOf(SpecialNodes group, List<FittingCandidate> ordered)
+    private static int CountTied(GroupNodes group, List<FittingCandidate> ordered)
     {
         if (group.Request.Strategy != SchedulingStrategy.Random)
             return Math.Min(1, ordered.Count);
         return ordered.TakeWhile(node => node.Rank.Unmet == ordered[0].Rank.Unmet).Count();
     }
 
-    private static FilterRefusals RefusalsOf(SpecialNodes group, NodeFilter filter, List<Candidate> nodes) => new(
-        filter.Name, nodes.Count, filter.Explain(group, nodes.Count), RefusalReason.InWords(filter.Wakes),
+    private static FilterRefusals RefusalsOf(GroupNodes group, NodeFilter filter, List<Candidate> nodes) => new(
+        filter.Name, nodes.Count, filter.Explain(group, nodes.Count), RefusalReason.DescribeWakes(filter.Wakes),
         [.. nodes.Take(Explanation.MaxRefusals).Select(node => RefusalOf(group, filter, node))]);
 
-    private static RefusingNode RefusalOf(SpecialNodes group, NodeFilter filter, Candidate candidate)
+    private static RefusingNode RefusalOf(GroupNodes group, NodeFilter filter, Candidate candidate)
     {
         var detail = filter.Detail(group, candidate);
         return new RefusingNode(candidate.Node, filter.Name, detail.What, detail.Remedy);

@@ -37,7 +37,7 @@ public sealed record Explanation
     public required string Reason { get; init; }
 }
 
-/// <summary>Whether one node takes a task.</summary>
+/// <summary>Whether one node would accept a task.</summary>
 public abstract record NodeVerdict(Node Node);
 
 public sealed record FittingNode(Node Node, NodeScore Score) : NodeVerdict(Node);

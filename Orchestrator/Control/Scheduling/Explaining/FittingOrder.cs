@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// <param name="TasksInBranches">the service's task count at each level of its placement preferences</param>
 internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, ImmutableArray<int> TasksInBranches)
 {
-    public NodeScore ScoreIn(SpecialNodes group) => new()
+    public NodeScore ScoreIn(GroupNodes group) => new()
     {
         Failures = Rank.Failures,
         UnmetWishes = Rank.Unmet,
@@ -31,9 +31,9 @@ internal sealed record FittingCandidate(Candidate Candidate, GroupRank Rank, Imm
 /// <summary>Sorts a group's eligible nodes in the scheduler's order of preference.</summary>
 internal static class FittingOrder
 {
-    public static List<FittingCandidate> Of(SpecialNodes group, IEnumerable<Candidate> fitting)
+    public static List<FittingCandidate> Of(GroupNodes group, IEnumerable<Candidate> fitting)
     {
-        var nodes = fitting.Select(each => new FittingCandidate(each, group.RankOf(each), []));
+        var nodes = fitting.Select(item => new FittingCandidate(item, group.RankOf(item), []));
         return group.Request.Strategy == SchedulingStrategy.Random
             ? [.. nodes.OrderBy(node => node.Rank.Unmet).ThenBy(node => node.Candidate.Index)]
             : InBranch(group, [.. nodes], group.Known, 0);
@@ -41,7 +41,7 @@ internal static class FittingOrder
 
     /// <param name="known">the branch's nodes that may have tasks of the group, including ineligible ones</param>
     private static List<FittingCandidate> InBranch(
-        SpecialNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> known, int level)
+        GroupNodes group, List<FittingCandidate> nodes, IReadOnlyList<Candidate> known, int level)
     {
         if (level == group.Request.Branches.Length)
         {

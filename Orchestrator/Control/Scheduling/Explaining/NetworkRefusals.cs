@@ -5,15 +5,15 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// <summary>Explains network and port rejections. Call each method only after its filter has failed.</summary>
 internal static class NetworkRefusals
 {
-    public static RefusalDetail LostNetwork(SpecialNodes group) => new(
+    public static RefusalDetail LostNetwork(GroupNodes group) => new(
         $"required network {group.Request.LostNetwork} was removed", "attach the service to another network");
 
-    public static RefusalDetail Encryption(SpecialNodes group) => new(
+    public static RefusalDetail Encryption(GroupNodes group) => new(
         $"network {group.Request.EncryptedNetwork!.Spec.Name} is encrypted, and "
-            + OpenNodes.Describe(group.Networks.Open),
-        OpenNodes.Remedy);
+            + NoEncryption.Describe(group.Networks.Open),
+        NoEncryption.Remedy);
 
-    public static RefusalDetail Addresses(SpecialNodes group)
+    public static RefusalDetail Addresses(GroupNodes group)
     {
         var full = group.Networks.FirstFull(group.Request.Networks)!;
         return new(
@@ -22,7 +22,7 @@ internal static class NetworkRefusals
             $"stop unneeded tasks on the network, or {group.Networks.RemedyFor(full)}");
     }
 
-    public static RefusalDetail PublishedPort(SpecialNodes group)
+    public static RefusalDetail PublishedPort(GroupNodes group)
     {
         var port = group.Request.Ports.First(port =>
             group.Networks.PublisherOf(port) is { } other && other.Id != group.Request.Service);

@@ -4,7 +4,7 @@ using Orchestrator.Control.Usage;
 namespace Orchestrator.Control.Scheduling.Explaining;
 
 /// <summary>A scheduling dry run for a service that has no tasks yet.</summary>
-/// <param name="Tasks">the number of simulated tasks, at most <see cref="MostTasks"/></param>
+/// <param name="Tasks">the number of simulated tasks, at most <see cref="MaxPlanTasks"/></param>
 /// <param name="Nodes">the nodes that get tasks, highest count first</param>
 /// <param name="Explanation">
 /// explains the first unplaceable task after all placements, or the first task if all fit
@@ -12,7 +12,7 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 public sealed record PlacementPlan(
     int Tasks, int Placed, ImmutableArray<(Node Node, int Tasks)> Nodes, Explanation Explanation)
 {
-    public const int MostTasks = 10_000;
+    public const int MaxPlanTasks = 10_000;
 
     /// <summary>The immediate preemptions, each for one task that fits nowhere.</summary>
     public ImmutableArray<PushedOut> PushedOut { get; init; } = [];
@@ -21,7 +21,7 @@ public sealed record PlacementPlan(
     public static PlacementPlan Of(
         StateSnapshot state, Service service, DateTimeOffset now, UsageSnapshot? usage = null)
     {
-        ServiceTask[] tasks = [.. TasksOf(state, service, now).Take(MostTasks)];
+        ServiceTask[] tasks = [.. TasksOf(state, service, now).Take(MaxPlanTasks)];
         var (count, waiting) = (tasks.Length, After(state, tasks.Select(Change.Create)));
         var decision = new Scheduler().Decide(waiting, now, state.Index, usage: usage);
         var own = decision.Placed.Where(placed => placed.Task.ServiceId == service.Id).ToArray();
@@ -44,7 +44,7 @@ public sealed record PlacementPlan(
             return state.Nodes.Values
                 .Where(node => node.TakesTasks && PlacementFit.ReasonAgainst(node, service.Spec) is null)
                 .Select((node, at) => TaskOf(service, at + 1, now) with { Slot = 0, OnlyNode = node.Id });
-        return Enumerable.Range(1, (int)Math.Min(MostTasks, mode.AtOnce)).Select(slot => TaskOf(service, slot, now));
+        return Enumerable.Range(1, (int)Math.Min(MaxPlanTasks, mode.AtOnce)).Select(slot => TaskOf(service, slot, now));
     }
 
     private static ServiceTask TaskOf(Service service, int slot, DateTimeOffset now) => new()

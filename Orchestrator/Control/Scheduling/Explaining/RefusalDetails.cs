@@ -42,16 +42,16 @@ internal static class RefusalDetails
         ? Version(candidate, "pushed images")
         : new("the node runs tasks as processes, not from images", "use a node with a Docker engine");
 
-    public static RefusalDetail Resources(SpecialNodes group, Candidate candidate) =>
+    public static RefusalDetail Resources(GroupNodes group, Candidate candidate) =>
         ResourceShortage.Of(group.Request, candidate);
 
-    public static RefusalDetail Constraints(SpecialNodes group, Candidate candidate)
+    public static RefusalDetail Constraints(GroupNodes group, Candidate candidate)
     {
         var node = candidate.Node;
         if (group.Request.Constraints.FirstOrDefault(each => each?.Holds(node) != true) is not { } unmet)
             return new("a constraint is not a valid expression", "correct the constraint");
-        var has = unmet.ValueOn(node) is { } value ? $"the node has {value}" : "the node has no value";
-        return new($"requires {unmet.Text}, {has}", RemedyOf(unmet, node));
+        var actual = unmet.ValueOn(node) is { } value ? $"the node has {value}" : "the node has no value";
+        return new($"requires {unmet.Text}, {actual}", RemedyOf(unmet, node));
     }
 
     public static RefusalDetail PullPolicy(Candidate candidate) => new(
@@ -73,68 +73,68 @@ internal static class RefusalDetails
     private static string VersionOf(Candidate candidate) =>
         candidate.Node.Description.DaemonVersion is { Length: > 0 } version ? $" ({version})" : "";
 
-    public static RefusalDetail Dependencies(SpecialNodes group, Candidate candidate)
+    public static RefusalDetail Dependencies(GroupNodes group, Candidate candidate)
     {
         var missing = group.UnmetDependency(candidate);
         var name = missing.Dependency.Service;
-        var asked = $"requires the {missing.Dependency.What} of {name}";
+        var needs = $"requires the {missing.Dependency.What} of {name}";
         if (missing.Service is null)
-            return new($"{asked}, but no such service exists", "create the service, or specify another one");
+            return new($"{needs}, but no such service exists", "create the service, or specify another one");
         var explain = $"swarmnet explain service {name}{Namespaces.Flag(group.Request.Spec.Namespace)}";
         return missing.On(candidate).Count == 0
-            ? new($"{asked}, which has no task on the node",
+            ? new($"{needs}, which has no task on the node",
                 $"run {name} on the node too: {explain}")
-            : new($"{asked}, whose tasks on the node are each already shared with {missing.MostSharers} of this "
+            : new($"{needs}, whose tasks on the node are each already shared with {missing.MostSharers} of this "
                     + $"service's tasks; more tasks of {name} are pending",
                 $"see why those tasks are pending: {explain}");
     }
 
-    public static RefusalDetail Affinities(SpecialNodes group, Candidate candidate)
+    public static RefusalDetail Affinities(GroupNodes group, Candidate candidate)
     {
         if (group.UnmetAffinity(candidate) is not { } unmet)
             return new("an affinity is not a valid expression", "correct the affinity");
-        var place = unmet.Topology is { } topology
+        var scope = unmet.Topology is { } topology
             ? $"in the node's {topology.Key} ({topology.ValueOf(candidate.Node) ?? "not set"})"
             : "on the node";
         return unmet.IsNegative
-            ? new($"requires {unmet.Text}, found a conflict {place}",
+            ? new($"requires {unmet.Text}, found a conflict {scope}",
                 "move the conflicting task or image, or remove the affinity")
-            : new($"requires {unmet.Text}, found no match {place}",
+            : new($"requires {unmet.Text}, found no match {scope}",
                 "place a matching task or image there, or remove the affinity");
     }
 
-    public static RefusalDetail Platform(SpecialNodes group, Candidate candidate)
+    public static RefusalDetail Platform(GroupNodes group, Candidate candidate)
     {
-        var has = candidate.Node.Description.Platform;
-        var asked = string.Join(" or ", group.Request.Platforms.Select(wanted => $"{wanted.Os}/{wanted.Architecture}"));
-        return new($"requires {asked}, the node is {has.Os}/{has.Architecture}",
+        var actual = candidate.Node.Description.Platform;
+        var needs = string.Join(" or ", group.Request.Platforms.Select(wanted => $"{wanted.Os}/{wanted.Architecture}"));
+        return new($"requires {needs}, the node is {actual.Os}/{actual.Architecture}",
             "use an image for the node's platform, or another node");
     }
 
-    public static RefusalDetail Plugins(SpecialNodes group, Candidate candidate)
+    public static RefusalDetail Plugins(GroupNodes group, Candidate candidate)
     {
-        var has = candidate.Node.Description.Plugins;
-        var missing = group.Request.Plugins.First(wanted => !NeededPlugins.IsThere(wanted, has));
+        var actual = candidate.Node.Description.Plugins;
+        var missing = group.Request.Plugins.First(wanted => !NeededPlugins.IsThere(wanted, actual));
         return new($"requires plugin {missing}, which the node lacks", "install the plugin on the node");
     }
 
-    public static RefusalDetail Ports(SpecialNodes group, Candidate candidate)
+    public static RefusalDetail Ports(GroupNodes group, Candidate candidate)
     {
-        var end = $"stop the conflicting task: swarmnet node ps {NameOf(candidate.Node)}";
+        var stopAdvice = $"stop the conflicting task: swarmnet node ps {NameOf(candidate.Node)}";
         foreach (var port in group.Request.Ports)
             if (group.Networks.IsGatewayPort(port, candidate.Node))
                 return new($"requires port {port.Number}/tcp, which the gateway uses on this node",
                     "publish another port, or use a node that is outside the gateway: see swarmnet gateway inspect");
             else if (!candidate.Usage.IsFree(port))
                 return new($"requires port {port.Number}/{ProtocolOf(port.Protocol)}, which is in use",
-                    $"publish another port, or {end}");
+                    $"publish another port, or {stopAdvice}");
         var range = group.Request.PortRanges[0];
         return new(
             $"requires a port in {range.Published}-{range.PublishedEnd}/{ProtocolOf(range.Protocol)}, all are in use",
-            $"publish a larger range, or {end}");
+            $"publish a larger range, or {stopAdvice}");
     }
 
-    public static RefusalDetail Replicas(SpecialNodes group, Candidate candidate) => new(
+    public static RefusalDetail Replicas(GroupNodes group, Candidate candidate) => new(
         $"the replica limit per node is {group.Request.MaxReplicasPerNode}, the node has {group.TasksOn(candidate)}",
         "raise --replicas-max-per-node, or use another node");
 
@@ -153,10 +153,10 @@ internal static class RefusalDetails
 
     private static string RemedyOf(Constraint constraint, Node node)
     {
-        var asked = constraint.Expression;
-        var isLabel = asked.Key.StartsWith(NodeLabels, StringComparison.OrdinalIgnoreCase);
-        var label = isLabel ? asked.Key[NodeLabels.Length..] : "";
-        return asked switch
+        var needs = constraint.Expression;
+        var isLabel = needs.Key.StartsWith(NodeLabels, StringComparison.OrdinalIgnoreCase);
+        var label = isLabel ? needs.Key[NodeLabels.Length..] : "";
+        return needs switch
         {
             { Operator: ExpressionOperator.AnyOf, Values: [{ Text: var value }, ..] }
                 when isLabel && ValuePattern.IsPlain(value) =>

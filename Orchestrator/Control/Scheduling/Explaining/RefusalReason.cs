@@ -15,7 +15,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
     ];
 
     /// <summary>Counts the nodes by the first filter that rejects them, highest count first.</summary>
-    public static RefusalReason Of(SpecialNodes group, CandidateTable table)
+    public static RefusalReason Of(GroupNodes group, CandidateTable table)
     {
         var counts = new Dictionary<NodeFilter, int>();
         foreach (var candidate in table.All)
@@ -25,24 +25,24 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
     }
 
     /// <param name="counts">rejected nodes per filter; empty if the cluster has no nodes</param>
-    public static RefusalReason Of(SpecialNodes group, IReadOnlyDictionary<NodeFilter, int> counts)
+    public static RefusalReason Of(GroupNodes group, IReadOnlyDictionary<NodeFilter, int> counts)
     {
         if (counts.Count == 0)
             return new("no suitable node (the cluster has no nodes); retried when a node joins", WakeEvents.All);
         var reasons = ByCount(counts).Select(count => count.Key.Explain(group, count.Value));
         var wakes = counts.Keys.Aggregate(WakeEvents.None, (all, filter) => all | filter.Wakes);
-        var retry = wakes == WakeEvents.None ? "" : $"; retried when {InWords(wakes)}";
+        var retry = wakes == WakeEvents.None ? "" : $"; retried when {DescribeWakes(wakes)}";
         return new($"no suitable node ({string.Join("; ", reasons)}){retry}", wakes);
     }
 
     /// <summary>The reason for a task that is bound to one node.</summary>
     /// <param name="node">null if the node was removed</param>
-    public static RefusalReason OnItsNode(SpecialNodes group, Candidate? node)
+    public static RefusalReason ForPinnedTask(GroupNodes group, Candidate? node)
     {
         if (node is null)
             return new("the task's node was removed", WakeEvents.NodeReady);
         var filter = NodeFilters.All.FirstRefusal(group, node)!;
-        var retry = filter.Wakes == WakeEvents.None ? "" : $"; retried when {InWords(filter.Wakes)}";
+        var retry = filter.Wakes == WakeEvents.None ? "" : $"; retried when {DescribeWakes(filter.Wakes)}";
         return new(
             $"node {node.Node.Description.Hostname} cannot take the task ({filter.Detail(group, node).What}){retry}",
             filter.Wakes);
@@ -52,7 +52,7 @@ internal sealed record RefusalReason(string Text, WakeEvents Wakes)
         counts.OrderByDescending(count => count.Value).ThenBy(count => count.Key.Name, StringComparer.Ordinal);
 
     /// <summary>For example: <c>a task ends, or a node gains capacity</c>.</summary>
-    public static string InWords(WakeEvents wakes) => string.Join(", or ",
+    public static string DescribeWakes(WakeEvents wakes) => string.Join(", or ",
         new[] { Sentence("a task", OfTasks, wakes), Sentence("a node", OfNodes, wakes) }.OfType<string>());
 
     private static string? Sentence(string subject, (WakeEvents Event, string Verb)[] verbs, WakeEvents wakes)

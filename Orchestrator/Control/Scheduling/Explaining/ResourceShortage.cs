@@ -8,19 +8,19 @@ internal static class ResourceShortage
     public static RefusalDetail Of(SchedulingRequest request, Candidate candidate)
     {
         Dimension[] lacking = [.. Dimensions(request, candidate)
-            .Where(each => !NodeFilters.Fits(each.Asked, each.Used, each.Capacity))];
+            .Where(item => !NodeFilters.Fits(item.Asked, item.Used, item.Capacity))];
         return new(string.Join("; ", lacking.Select(Describe)), Remedy(lacking));
     }
 
     private static string Remedy(Dimension[] lacking)
     {
-        Dimension[] beyond = [.. lacking.Where(each => each.Asked > each.Capacity)];
+        Dimension[] beyond = [.. lacking.Where(item => item.Asked > item.Capacity)];
         if (beyond.Length > 0)
-            return $"reserve no more than the node's capacity: {Joined(beyond, each => each.Capacity)}";
-        var advice = $"free up {Joined(lacking, each => each.Asked - each.Free)} on the node";
-        return lacking.Any(each => each.Free == 0)
+            return $"reserve no more than the node's capacity: {Joined(beyond, item => item.Capacity)}";
+        var advice = $"free up {Joined(lacking, item => item.Asked - item.Free)} on the node";
+        return lacking.Any(item => item.Free == 0)
             ? advice
-            : $"{advice}, or reserve at most {Joined(lacking, each => each.Free)}";
+            : $"{advice}, or reserve at most {Joined(lacking, item => item.Free)}";
     }
 
     private static IEnumerable<Dimension> Dimensions(SchedulingRequest request, Candidate candidate)
@@ -28,11 +28,11 @@ internal static class ResourceShortage
         var (capacity, usage) = (candidate.Capacity, candidate.Usage);
         yield return new("CPU", Amounts.OfCpus, request.NanoCpus, usage.NanoCpus, capacity.NanoCpus);
         yield return new("memory", Amounts.OfBytes, request.MemoryBytes, usage.MemoryBytes, capacity.MemoryBytes);
-        foreach (var wanted in request.Generic)
+        foreach (var requested in request.Generic)
         {
-            var total = Grants.TotalOf(wanted.Kind, capacity);
-            var free = Grants.FreeOf(wanted.Kind, capacity, usage);
-            yield return new(wanted.Kind, Count, wanted.Count, total - free, total);
+            var total = Grants.TotalOf(requested.Kind, capacity);
+            var free = Grants.FreeOf(requested.Kind, capacity, usage);
+            yield return new(requested.Kind, Count, requested.Count, total - free, total);
         }
     }
 
@@ -41,7 +41,7 @@ internal static class ResourceShortage
         + lacking.Text(lacking.Capacity);
 
     private static string Joined(Dimension[] dimensions, Func<Dimension, long> amount) =>
-        string.Join(", ", dimensions.Select(each => $"{each.Name} {each.Text(amount(each))}"));
+        string.Join(", ", dimensions.Select(item => $"{item.Name} {item.Text(amount(item))}"));
 
     private static string Count(long amount) => amount.ToString(CultureInfo.InvariantCulture);
 

@@ -15,11 +15,11 @@ public sealed record WaitingTasks(ServiceRevision Revision, int Count, DateTimeO
     /// <summary>Longest pending first.</summary>
     private static IEnumerable<WaitingTasks> Grouped(StateSnapshot state, IEnumerable<ServiceTask> tasks) =>
         from task in tasks
-        group task by (task.ServiceId, task.Revision) into equal
-        let revision = state.Revision(equal.Key.ServiceId, equal.Key.Revision)
+        group task by (task.ServiceId, task.Revision) into identical
+        let revision = state.Revision(identical.Key.ServiceId, identical.Key.Revision)
         where revision is not null
-        let oldest = equal.MinBy(task => (task.Meta.CreatedAt, task.Slot))
-        let waiting = new WaitingTasks(revision, equal.Count(), oldest.Meta.CreatedAt, oldest.Status.Error)
+        let oldest = identical.MinBy(task => (task.Meta.CreatedAt, task.Slot))
+        let waiting = new WaitingTasks(revision, identical.Count(), oldest.Meta.CreatedAt, oldest.Status.Error)
         orderby waiting.Since
         select waiting;
 }

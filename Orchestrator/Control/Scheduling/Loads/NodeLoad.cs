@@ -50,13 +50,13 @@ internal sealed class NodeLoad
 
     public long ScoreWith(LoadVector added) => ScoreOf(Used + added);
 
-    /// <summary>By the lower of the prediction and the latest sample: a spike or a guess moves no task away.</summary>
+    /// <summary>Uses the lower of prediction and latest sample, so that a spike or an estimate moves no task.</summary>
     public long LowScoreWith(LoadVector added) => ScoreOf(Used + added - Reading.Below - Reading.Guessed);
 
     /// <inheritdoc cref="LowScoreWith"/>
     public long LowScoreWithout(LoadVector removed) => ScoreOf(Used - removed - Reading.Below - Reading.Guessed);
 
-    /// <summary>By the higher of the prediction and the latest sample.</summary>
+    /// <summary>Uses the higher of the prediction and the latest sample.</summary>
     public long HighScoreWith(LoadVector added) => ScoreOf(Used + added + Reading.Above);
 
     private long ScoreOf(LoadVector used)
@@ -69,8 +69,8 @@ internal sealed class NodeLoad
     }
 
     /// <summary>
-    /// Usage cannot be measured above 100%, so a saturated node with a discount would attract tasks forever. The
-    /// discount therefore fades between 75% and 100%.
+    /// Usage cannot be measured above 100%, so a saturated node whose usage is scaled down would attract tasks forever.
+    /// The scaling therefore fades out between 75% and 100%.
     /// </summary>
     private static double Weighted(double share, double weight) =>
         weight == 0 ? 0 : Math.Max(share * weight, Math.Min(share, (4 * share) - 3));

@@ -15,7 +15,7 @@ internal sealed class NodeLoads(CandidateTable table)
     private UsageSnapshot _usage = UsageSnapshot.Empty;
 
     // The inputs of the last refresh, and values derived from them.
-    private UsageSnapshot? _read;
+    private UsageSnapshot? _lastUsage;
     private ResourceWeights? _weights;
     private SortedMap<StandaloneContainer>? _standalones;
     private ILookup<NodeId, StandaloneContainer>? _containers;
@@ -32,7 +32,7 @@ internal sealed class NodeLoads(CandidateTable table)
     /// </summary>
     public List<int> Changes { get; } = [];
 
-    /// <summary>Rises when <see cref="Changes"/> starts again: any load may have changed.</summary>
+    /// <summary>Incremented when <see cref="Changes"/> is cleared: any load may have changed.</summary>
     public int Epoch { get; private set; }
 
     public void BeginRun(StateSnapshot state, UsageSnapshot? usage) =>
@@ -67,15 +67,15 @@ internal sealed class NodeLoads(CandidateTable table)
     private void Refresh()
     {
         var weights = UsageOptions.WeightsOf(_state.Cluster?.Spec);
-        var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _read), weights != _weights);
+        var (isNewSnapshot, hasNewWeights) = (!ReferenceEquals(_usage, _lastUsage), weights != _weights);
         if (hasNewWeights || Changes.Count > 4 * table.Count)
         {
             Changes.Clear();
             Epoch++;
         }
-        var changed = FollowNodes(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
-        var affectsAll = FollowDemands(hasNewNodes);
-        (_read, _weights) = (_usage, weights);
+        var changed = UpdateNodes(weights, isNewSnapshot, hasNewWeights, out var hasNewNodes);
+        var affectsAll = UpdateDemands(hasNewNodes);
+        (_lastUsage, _weights) = (_usage, weights);
         var hasNewBackground = isNewSnapshot || hasNewNodes;
         if (hasNewBackground)
             _background = null;
@@ -91,12 +91,12 @@ internal sealed class NodeLoads(CandidateTable table)
     }
 
     /// <returns>whether the estimates for tasks or the standalone containers have changed</returns>
-    private bool FollowDemands(bool hasNewNodes)
+    private bool UpdateDemands(bool hasNewNodes)
     {
         var smallest = hasNewNodes
             ? table.All.ToArray().Select(node => node.Load!.Capacity).Aggregate((a, b) => a.AtMost(b))
             : _smallest;
-        var hasNewDemands = smallest != _smallest || !ReferenceEquals(_usage.Typical, _read?.Typical);
+        var hasNewDemands = smallest != _smallest || !ReferenceEquals(_usage.Typical, _lastUsage?.Typical);
         if (hasNewDemands)
             (_smallest, _demands) = (smallest, new TaskDemands(_usage.Typical, smallest));
         if (ReferenceEquals(_state.Standalones, _standalones))
@@ -104,12 +104,12 @@ internal sealed class NodeLoads(CandidateTable table)
         _standalones = _state.Standalones;
         _containers = _standalones.IsEmpty
             ? null
-            : _standalones.Values.Where(one => one.IsActive).ToLookup(one => one.NodeId);
+            : _standalones.Values.Where(entry => entry.IsActive).ToLookup(entry => entry.NodeId);
         return true;
     }
 
     /// <returns>for each node, whether its reading has changed</returns>
-    private bool[] FollowNodes(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
+    private bool[] UpdateNodes(ResourceWeights weights, bool isNewSnapshot, bool hasNewWeights, out bool hasNewNodes)
     {
         var changed = new bool[table.Count];
         hasNewNodes = false;
@@ -145,7 +145,7 @@ internal sealed class NodeLoads(CandidateTable table)
         return used;
     }
 
-    /// <summary>A node without samples is assumed to be as busy apart from its tasks as the median node.</summary>
+    /// <summary>Estimates the usage outside tasks on a node without samples: the median of the other nodes.</summary>
     private LoadVector BackgroundOf(LoadVector capacity)
     {
         var (cpu, memory, network) = _background ??= MedianBackground();

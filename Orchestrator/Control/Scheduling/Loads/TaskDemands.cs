@@ -33,7 +33,7 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
     public LoadVector? Measured(ServiceId service) =>
         typical.TryGetValue(service, out var rates) ? LoadVector.Of(rates).AtLeast(Minimum) : null;
 
-    /// <summary>For a service without samples: its reservation, else a rather large task within its limits.</summary>
+    /// <summary>For a service without samples: its reservation, or a high estimate, capped by its limits.</summary>
     public LoadVector Assumed(TaskTemplate template)
     {
         var (assumed, limits) = (Assumed(template.TotalReservations()), template.TotalLimits());
@@ -46,7 +46,7 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
 
     public LoadVector Assumed(NodeResources? reserved)
     {
-        var unknown = _unknown ??= Unknown();
+        var unknown = _unknown ??= EstimateUnmeasured();
         return unknown with
         {
             Cpu = reserved is { NanoCpus: > 0 } ? reserved.NanoCpus : unknown.Cpu,
@@ -68,27 +68,27 @@ internal sealed class TaskDemands(IReadOnlyDictionary<ServiceId, UsageRates> typ
         value <= capacity / Negligible ? 0 : 1L << Math.Min(50, (int)Math.Round(Math.Log2(value)));
 
     /// <summary>
-    /// The mean of all services plus one standard deviation. With the mean alone, a cool node collects many unknown
-    /// tasks, and some such node gets several large ones. The margin is bounded, or one huge service would make the
-    /// guesses outweigh the measured loads.
+    /// The mean of all services plus one standard deviation. With the mean alone, a lightly loaded node would collect
+    /// many unmeasured tasks, some of them large. The margin is bounded, or one huge service would make the estimates
+    /// outweigh the measured loads.
     /// </summary>
-    private LoadVector Unknown()
+    private LoadVector EstimateUnmeasured()
     {
         if (typical.Count == 0)
             return Default;
         var (cpu, memory, received, sent) = (default(Moments), default(Moments), default(Moments), default(Moments));
         foreach (var rates in typical.Values)
         {
-            var one = LoadVector.Of(rates);
-            (cpu, memory) = (cpu.With(one.Cpu), memory.With(one.Memory));
-            (received, sent) = (received.With(one.In), sent.With(one.Out));
+            var load = LoadVector.Of(rates);
+            (cpu, memory) = (cpu.With(load.Cpu), memory.With(load.Memory));
+            (received, sent) = (received.With(load.In), sent.With(load.Out));
         }
         return Default.AtLeast(new(
-            Guess(cpu, smallest.Cpu), Guess(memory, smallest.Memory),
-            Guess(received, smallest.In), Guess(sent, smallest.Out)));
+            Estimate(cpu, smallest.Cpu), Estimate(memory, smallest.Memory),
+            Estimate(received, smallest.In), Estimate(sent, smallest.Out)));
     }
 
-    private long Guess(Moments moments, long capacity)
+    private long Estimate(Moments moments, long capacity)
     {
         var mean = (double)moments.Sum / typical.Count;
         var deviation = Math.Sqrt(Math.Max(0, ((double)moments.Squares / typical.Count) - (mean * mean)));

@@ -20,15 +20,15 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         return null;
     }
 
-    /// <summary>Why no node with the required volumes takes the task, and what to do.</summary>
-    public RefusalReason Refusal(SpecialNodes group, CandidateTable table)
+    /// <summary>Why no node with the required volumes accepts the task, and how to fix that.</summary>
+    public RefusalReason Refusal(GroupNodes group, CandidateTable table)
     {
-        var volume = Required.FirstOrDefault(one => one.AllowsNoNode) ?? Required[0];
+        var volume = Required.FirstOrDefault(item => item.AllowsNoNode) ?? Required[0];
         if (volume.AllowsNoNode)
             return new($"{volume.Detail}", WakeEvents.All);
         var id = Nodes.OrderBy(node => MissingOn(node) is not null).First();
         if (MissingOn(id) is { } other)
-            return new($"{volume}, but {other}: {Reunion(volume, other, id)}", WakeEvents.All);
+            return new($"{volume}, but {other}: {ColocationAdvice(volume, other, id)}", WakeEvents.All);
         var candidate = table.Find(id.Value);
         if (candidate is not { Node.IsDown: false } && volume.RejoinedNode(table) is { } rejoined)
             return new($"{volume}, which has rejoined: to use the node's current volume, run swarmnet volume "
@@ -49,9 +49,9 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
             : filter.Wakes | WakeEvents.Volumes | WakeEvents.NodeLabels);
     }
 
-    /// <summary>How to bring data from two nodes together. A move needs its source.</summary>
-    /// <param name="node">has the first</param>
-    private static string Reunion(VolumeLocation first, VolumeLocation other, NodeId node)
+    /// <summary>Advice on bringing data from two nodes to one. Data on a lost node cannot be moved.</summary>
+    /// <param name="node">the node that has the first volume</param>
+    private static string ColocationAdvice(VolumeLocation first, VolumeLocation other, NodeId node)
     {
         if (first.IsLost)
             return VolumeAdvice.Lost(first.Arguments);
@@ -60,19 +60,19 @@ internal sealed record DataLocation(ImmutableArray<VolumeLocation> Required, Imm
         const string move = "bring them to one node with swarmnet volume move";
         return other.Path is { } path
             ? $"{path.Advice(node)}; or {move} {first.Arguments} {path.Hostname}"
-            : $"{move} {other.Arguments} {first.Nodes.First(one => one.Id == node).Hostname}";
+            : $"{move} {other.Arguments} {first.Nodes.First(item => item.Id == node).Hostname}";
     }
 }
 
-/// <summary>The nodes that have a task's volume, or its bound paths.</summary>
+/// <summary>The nodes that have a task's volume, or its bind mount paths.</summary>
 internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, string Hostname)> Nodes)
 {
     private const int MaxNamed = 5;
 
-    /// <summary>The cluster never used these copies, and cannot tell which one has the data.</summary>
+    /// <summary>Several nodes have a copy that the cluster never used, so it is unknown which has the data.</summary>
     public bool IsAmbiguous { get; init; }
 
-    /// <summary>The text of the <see cref="VolumeHold"/> that the task waits for.</summary>
+    /// <summary>Describes the backup, restore or move (<see cref="VolumeHold"/>) that the task waits for.</summary>
     public string? Hold { get; init; }
 
     /// <summary>None of the volume's nodes responds.</summary>
@@ -81,7 +81,7 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     /// <summary>Null for a volume.</summary>
     public PathLocation? Path { get; init; }
 
-    /// <summary>How the task can start on another node.</summary>
+    /// <summary>Advice on starting the task on another node.</summary>
     public string WithoutNode => Path?.Advice() ?? (IsLost && Nodes is [var lost, ..]
         ? VolumeAdvice.NodeLost(lost.Hostname, Arguments)
         : VolumeAdvice.Movable(Arguments));

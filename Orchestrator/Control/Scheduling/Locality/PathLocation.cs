@@ -2,21 +2,21 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Describes where the bound paths of a service are, and how to bind them to another node.</summary>
-/// <param name="home">with at least one path</param>
+/// <summary>Describes which node has a service's bind mount paths, and how to switch to another node.</summary>
+/// <param name="home">that node and its paths; there is at least one path</param>
 internal sealed class PathLocation(StateSnapshot state, ServiceSpec spec, PathHome home)
 {
     public string Hostname => state.Node(home.NodeId)?.Description.Hostname ?? home.Hostname;
 
-    /// <summary>Data matters more than configuration, so a writable path stands for all.</summary>
+    /// <summary>The path shown in messages. Prefers a writable one: data matters more than configuration.</summary>
     public string Source => (home.Paths.FirstOrDefault(path => path.IsWritable) ?? home.Paths[0]).Source;
 
     /// <param name="target">null suggests a node that suits the service</param>
     public string Advice(NodeId? target = null)
     {
         var node = target is { } id ? state.Node(id) : state.Nodes.Values
-            .Where(one => one.Id != home.NodeId && one.TakesTasks && PlacementFit.Allows(one, spec))
-            .MinBy(one => one.Description.Hostname != Hostname);
+            .Where(peer => peer.Id != home.NodeId && peer.TakesTasks && PlacementFit.Allows(peer, spec))
+            .MinBy(peer => peer.Description.Hostname != Hostname);
         var name = node?.Description.Hostname;
         // A host that has joined again shares its name with its old node.
         var argument = name == Hostname ? node!.Key : name ?? "NODE";

@@ -281,7 +281,7 @@ internal sealed class VolumeLocator(StateSnapshot state, DateTimeOffset now)
         !state.Volumes.IsEmpty && WithStatefulSharers.Contains(service);
 
     /// <summary>The node keeps rejecting the revision, for example because the bind source is gone.</summary>
-    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= SpecialNodes.ManyFailures
+    private bool IsRejectedOn(NodeId node, ServiceTask task) => task.Restart?.Failures >= GroupNodes.ManyFailures
         && state.Task(task.Restart.Replaces) is { Status.State: TaskState.Rejected } previous
         && previous.NodeId == node && previous.Revision == task.Revision;
 }

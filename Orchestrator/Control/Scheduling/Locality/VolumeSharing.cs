@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Which services mount the same volumes: a first placement must leave a node for all of them.</summary>
+/// <summary>Tracks which services mount the same volumes, so that a first placement suits all of them.</summary>
 internal sealed class VolumeSharing(StateSnapshot state)
 {
     private readonly ILookup<string, Service> _users = (
@@ -13,13 +13,13 @@ internal sealed class VolumeSharing(StateSnapshot state)
         from name in NamesOf(service)
         select (Name: name, Service: service)).ToLookup(use => use.Name, use => use.Service, StringComparer.Ordinal);
 
-    /// <summary>A service with one replica mounts it, so there must be one copy only.</summary>
+    /// <summary>A service with one replica mounts the volume, so there must be only one copy.</summary>
     public bool HasSingleUser(string name) =>
         _users[name].Any(service => !service.Spec.Mode.IsPerNode && AutoscaleOptions.MostAtOnce(service.Spec) == 1);
 
     public bool HasGlobalUser(string name) => _users[name].Any(service => service.Spec.Mode.IsPerNode);
 
-    /// <summary>Nodes that suit all services connected to this volume by shared volumes; empty if any does.</summary>
+    /// <summary>Nodes that suit all services linked to this volume by shared volumes; empty if unrestricted.</summary>
     public IEnumerable<NodeId> NodesFor(string name, VolumeDraft draft)
     {
         var names = new List<string> { name };

@@ -14,13 +14,13 @@ internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
     private static readonly TimeSpan MaxGrace = TimeSpan.FromDays(3650);
 
     public static Occupant Of(StateSnapshot state, ServiceTask task) =>
-        Of(state, task, each => Priority.Of(state, each).Level);
+        Of(state, task, item => Priority.Of(state, item).Level);
 
     public static Occupant Of(StateSnapshot state, ServiceTask task, Func<ServiceTask, int> levelOf)
     {
         var level = levelOf(task);
-        foreach (var follower in SharedTasks.FollowersOf(task, state))
-            level = Math.Max(level, levelOf(follower));
+        foreach (var sharer in SharedTasks.AllSharersOf(task, state))
+            level = Math.Max(level, levelOf(sharer));
         return new(task, state.SpecOf(task), level);
     }
 
@@ -30,21 +30,21 @@ internal sealed record Occupant(ServiceTask Holder, ServiceSpec Spec, int Level)
     /// <summary>The task is stopping and not overdue. An overdue task may be hung.</summary>
     public bool LeavesSoon(StateSnapshot state, DateTimeOffset now) => IsLeaving && Overdue(state, now) < TimeSpan.Zero;
 
-    /// <summary>Negative while a leaving task is still waited for.</summary>
+    /// <summary>How long a stopping task is overdue; negative while the scheduler still waits for it.</summary>
     public TimeSpan Overdue(StateSnapshot state, DateTimeOffset now)
     {
         var grace = state.StopGraceOf(Holder.ServiceId) ?? Defaults.StopGracePeriod;
         return now - Holder.Meta.UpdatedAt - StopMargin - (grace < MaxGrace ? grace : MaxGrace);
     }
 
-    public NodeUsage LeftBy(NodeUsage usage) => usage.WithTask(Spec, Holder, -1);
+    public NodeUsage SubtractFrom(NodeUsage usage) => usage.WithTask(Spec, Holder, -1);
 
     /// <summary>The eviction order: lowest priority first, then youngest.</summary>
-    public static int Compare(Occupant one, Occupant other)
+    public static int Compare(Occupant first, Occupant other)
     {
-        if (one.Level != other.Level)
-            return one.Level.CompareTo(other.Level);
-        var order = other.Holder.Meta.CreatedAt.CompareTo(one.Holder.Meta.CreatedAt);
-        return order != 0 ? order : string.CompareOrdinal(one.Holder.Key, other.Holder.Key);
+        if (first.Level != other.Level)
+            return first.Level.CompareTo(other.Level);
+        var order = other.Holder.Meta.CreatedAt.CompareTo(first.Holder.Meta.CreatedAt);
+        return order != 0 ? order : string.CompareOrdinal(first.Holder.Key, other.Holder.Key);
     }
 }

@@ -90,7 +90,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         _occupants.Of(candidate.Node).Any(occupant => occupant.Holder.Eviction?.For == task.Id);
 
     /// <returns>null unless it is enough to wait for the tasks that are leaving the node</returns>
-    public EvictionPlan? WithoutVictims(SpecialNodes group, Candidate candidate)
+    public EvictionPlan? WithoutVictims(GroupNodes group, Candidate candidate)
     {
         var usage = UsageWithout(candidate, static _ => true);
         return FitsWith(usage, group, candidate) ? new EvictionPlan(candidate, [], usage) : null;
@@ -107,7 +107,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
     private NodeUsage UsageWithout(Candidate candidate, Func<Occupant, bool> counts) => _occupants.Of(candidate.Node)
         .Where(occupant => occupant.LeavesSoon(state, now) && counts(occupant))
-        .Aggregate(candidate.Usage, (left, occupant) => occupant.LeftBy(left));
+        .Aggregate(candidate.Usage, (left, occupant) => occupant.SubtractFrom(left));
 
     private EvictionPlan? PlanFor(Preemptor preemptor, Candidate candidate)
     {
@@ -126,7 +126,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
 
         EvictionPlan? Among(Occupant[] some) => VictimSearch.Find(some, usageBefore, Fits) is { } victims
             ? new EvictionPlan(
-                candidate, victims, victims.Aggregate(usageBefore, (left, victim) => victim.LeftBy(left)))
+                candidate, victims, victims.Aggregate(usageBefore, (left, victim) => victim.SubtractFrom(left)))
             : null;
     }
 
@@ -144,7 +144,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         Gate.ExceedsBudget([.. victims.Select(victim => victim.Holder)], StopCause.Preemption);
 
     /// <summary>Runs the filters with the candidate's usage temporarily replaced.</summary>
-    public static bool FitsWith(NodeUsage usage, SpecialNodes group, Candidate candidate)
+    public static bool FitsWith(NodeUsage usage, GroupNodes group, Candidate candidate)
     {
         var actual = candidate.Usage;
         candidate.Usage = usage;
@@ -178,7 +178,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
         }
     }
 
-    /// <inheritdoc cref="SpecialNodes.Claim"/>
+    /// <inheritdoc cref="GroupNodes.Claim"/>
     public void Claim(Preemptor preemptor, Candidate candidate, NodeUsage left)
     {
         preemptor.Group.Claim(candidate, left);
@@ -188,7 +188,7 @@ internal sealed class Preemptions(StateSnapshot state, CandidateTable table, Dat
     }
 
     /// <summary>Queues serve a group in slices, and each slice must respect the claims of those before it.</summary>
-    public void AddClaimsTo(SpecialNodes group)
+    public void AddClaimsTo(GroupNodes group)
     {
         if (_claimed.TryGetValue(group.Request.Service, out var nodes))
             nodes.ForEach(group.AddClaim);

@@ -15,7 +15,7 @@ internal static class VictimSearch
     public static ImmutableArray<Occupant>? Find(
         IReadOnlyList<Occupant> occupants, NodeUsage usage, Func<NodeUsage, bool> fits)
     {
-        if (!fits(occupants.Aggregate(usage, (left, occupant) => occupant.LeftBy(left))))
+        if (!fits(occupants.Aggregate(usage, (left, occupant) => occupant.SubtractFrom(left))))
             return null;
         var enough = LargestFirst(occupants, usage, fits);
         var tries = MaxTries;
@@ -35,7 +35,7 @@ internal static class VictimSearch
     {
         for (var at = from; at + count <= occupants.Count; at++)
         {
-            var left = occupants[at].LeftBy(usage);
+            var left = occupants[at].SubtractFrom(usage);
             if (count == 1)
             {
                 tries--;
@@ -59,12 +59,12 @@ internal static class VictimSearch
             if (fits(left))
                 break;
             chosen.Add(occupant);
-            left = occupant.LeftBy(left);
+            left = occupant.SubtractFrom(left);
         }
         for (var at = chosen.Count - 1; at >= 0; at--)
         {
             Occupant[] others = [.. chosen.Where((_, place) => place != at)];
-            if (fits(others.Aggregate(usage, (now, occupant) => occupant.LeftBy(now))))
+            if (fits(others.Aggregate(usage, (now, occupant) => occupant.SubtractFrom(now))))
                 chosen.RemoveAt(at);
         }
         return [.. chosen];
@@ -73,11 +73,11 @@ internal static class VictimSearch
     /// <summary>The occupant's share of the node's reserved CPU and memory.</summary>
     private static double SizeOf(Occupant occupant, NodeUsage usage)
     {
-        var left = occupant.LeftBy(usage);
-        return Part(usage.NanoCpus, left.NanoCpus) + Part(usage.MemoryBytes, left.MemoryBytes);
+        var left = occupant.SubtractFrom(usage);
+        return Fraction(usage.NanoCpus, left.NanoCpus) + Fraction(usage.MemoryBytes, left.MemoryBytes);
     }
 
-    private static double Part(long before, long after) => before == 0 ? 0 : (before - after) / (double)before;
+    private static double Fraction(long before, long after) => before == 0 ? 0 : (before - after) / (double)before;
 
     private static long Combinations(int of, int count)
     {

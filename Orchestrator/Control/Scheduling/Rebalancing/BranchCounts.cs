@@ -6,7 +6,7 @@ internal sealed class BranchCounts
     private readonly NodePool _pool;
     private readonly Dictionary<PlacementBranch, int> _tasks = [];
 
-    public BranchCounts(SpecialNodes group, NodePool pool)
+    public BranchCounts(GroupNodes group, NodePool pool)
     {
         _pool = pool;
         if (group.Request.Branches.IsEmpty)
@@ -21,8 +21,8 @@ internal sealed class BranchCounts
         [.. Path(candidate).Select(branch => _tasks.GetValueOrDefault(branch))];
 
     /// <summary>The first level at which the nodes' branches differ; the number of levels if none does.</summary>
-    public int Parting(Candidate one, Candidate other) =>
-        Path(one).Zip(Path(other)).TakeWhile(pair => pair.First == pair.Second).Count();
+    public int FirstDifferentLevel(Candidate first, Candidate other) =>
+        Path(first).Zip(Path(other)).TakeWhile(pair => pair.First == pair.Second).Count();
 
     private IEnumerable<PlacementBranch> Path(Candidate candidate) => _pool.PathTo(candidate).Skip(1);
 }

@@ -50,7 +50,7 @@ internal sealed class HotNodeRelief(
             if (tasks.GetValueOrDefault(sample.TaskId.Value) is not { } task || !IsMovable(task))
                 continue;
             var after = load.LowScoreWithout(LoadVector.Of(sample.Rates));
-            if (LoadMove.IsWorthRestart(score, after, node.Usage.Tasks))
+            if (LoadMove.JustifiesRestart(score, after, node.Usage.Tasks))
                 found.Add((task, after));
         }
         // The largest tasks may all be too large for any target, so the attempts cover every size.

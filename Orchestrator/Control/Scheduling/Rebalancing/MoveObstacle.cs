@@ -20,14 +20,14 @@ internal static class MoveObstacle
                 Passes: false);
         if (!Dependencies.Of(service.Spec).IsEmpty)
             return new(service, "its tasks follow the tasks whose network or volumes they share", Passes: false);
-        if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.FollowersOf(task, state).Append(task))
+        if (state.TasksOf(service.Id).Values.SelectMany(task => SharedTasks.AllSharersOf(task, state).Append(task))
             .Any(task => task.Desired <= TaskState.Complete && VolumeFailover.IsPinned(state, task)))
             return new(service, "its tasks stay with local volumes; move those with the command volume move",
                 Passes: false);
         if (!withLocalData && KeepsLocalData(state, service) is { } subject)
             return new(service, $"{subject} keep local data that would not move with them: name the service "
                 + "explicitly to move them anyway", Passes: false);
-        return BusyReason(state, service) is { } why ? new(service, why, Passes: true) : null;
+        return BusyReason(state, service) is { } reason ? new(service, reason, Passes: true) : null;
     }
 
     /// <returns>a description of the tasks with local data; null if there are none</returns>
@@ -36,7 +36,7 @@ internal static class MoveObstacle
         var tasks = state.TasksOf(service.Id).Values.Where(task => task.Desired <= TaskState.Complete).ToList();
         if (tasks.Exists(UsesItsNode))
             return "its tasks";
-        return tasks.SelectMany(task => SharedTasks.FollowersOf(task, state)).Any(UsesItsNode)
+        return tasks.SelectMany(task => SharedTasks.AllSharersOf(task, state)).Any(UsesItsNode)
             ? "tasks that share its network or volumes"
             : null;
 
@@ -50,8 +50,8 @@ internal static class MoveObstacle
             or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
             return "an update is in progress";
         foreach (var task in state.TasksOf(service.Id).Values)
-            if (BusyReason(state, service, task) is { } why)
-                return why;
+            if (BusyReason(state, service, task) is { } reason)
+                return reason;
         return null;
     }
 
@@ -62,7 +62,7 @@ internal static class MoveObstacle
         if (task.Eviction is not null)
             return "some tasks are being moved";
         if (task.Revision != service.TemplateRevision
-            && !TemplateIdentity.RunAlike(state.SpecOf(task), service.Spec))
+            && !TemplateIdentity.AreEquivalent(state.SpecOf(task), service.Spec))
             return "an update is in progress";
         return task.Status.State is TaskState.Running or TaskState.Complete ? null : "not all tasks are running";
     }

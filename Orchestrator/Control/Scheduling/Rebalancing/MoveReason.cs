@@ -20,7 +20,7 @@ internal static class MoveReason
     /// <param name="byLoad">for the usage strategy, replaces the criteria that come after the branches</param>
     /// <returns>the reason for the move; null if the task should stay</returns>
     public static string? Of(
-        SpecialNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared,
+        GroupNodes group, BranchCounts branches, Candidate source, Candidate target, bool isShared,
         Func<string?>? byLoad)
     {
         var (from, to) = (group.RankOf(source), group.RankOf(target));
@@ -30,7 +30,7 @@ internal static class MoveReason
         if (softGain != 0)
             return softGain > 0 ? "the target node meets more of the service's soft constraints" : null;
         var (atSource, atTarget) = (branches.Of(source), branches.Of(target));
-        for (var level = branches.Parting(source, target); level < atSource.Length; level++)
+        for (var level = branches.FirstDifferentLevel(source, target); level < atSource.Length; level++)
         {
             if (atSource[level] < atTarget[level])
                 return null;
@@ -64,7 +64,7 @@ internal static class MoveReason
                 + $"{targetMemory / Percent:0}% of {Name(target)}'s";
     }
 
-    private static string BranchName(SpecialNodes group, Candidate candidate, int level) =>
+    private static string BranchName(GroupNodes group, Candidate candidate, int level) =>
         group.Request.Branches[level].ValueOf(candidate.Node) is { Length: > 0 } value ? value : "(none)";
 
     private static string Name(Candidate candidate) => candidate.Node.Description.Hostname;

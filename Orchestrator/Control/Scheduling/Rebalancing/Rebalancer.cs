@@ -12,7 +12,7 @@ namespace Orchestrator.Control.Scheduling.Rebalancing;
 public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves, bool WithLocalData)
 {
     /// <summary>Also moves tasks whose previous move was recently abandoned.</summary>
-    public bool WithGivenUp { get; init; } = true;
+    public bool IncludesAbandoned { get; init; } = true;
 
     /// <summary>The nodes that tasks may leave for a reason that depends on loads; null for all.</summary>
     public IReadOnlySet<NodeId>? LoadSources { get; init; }
@@ -25,7 +25,7 @@ public sealed record RebalanceScope(IEnumerable<Service> Services, int MaxMoves,
 /// <param name="Why">the user-facing reason</param>
 public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node To, string Why)
 {
-    /// <summary>The reason rests on usage samples, so noise may have caused it.</summary>
+    /// <summary>The move is based on usage samples, so noise may have caused it.</summary>
     public bool DependsOnLoad { get; init; }
 }
 
@@ -66,21 +66,21 @@ public static class Rebalancer
     public static RebalancePlan Plan(
         StateSnapshot state, RebalanceScope scope, DateTimeOffset now, UsageSnapshot? usage = null)
     {
-        var (movable, leftAlone) = (new List<Service>(), ImmutableArray.CreateBuilder<LeftAlone>());
+        var (movable, skipped) = (new List<Service>(), ImmutableArray.CreateBuilder<LeftAlone>());
         foreach (var service in scope.Services)
             if (MoveObstacle.Of(state, service, scope.WithLocalData) is { } obstacle)
-                leftAlone.Add(obstacle);
+                skipped.Add(obstacle);
             else
                 movable.Add(service);
-        var underWay = UnderWay(state);
-        var most = scope.MaxMoves - underWay;
+        var inProgress = UnderWay(state);
+        var most = scope.MaxMoves - inProgress;
         var run = new RebalancingRun(state, now, scope, usage);
-        if (!movable.Concat(leftAlone.Select(left => left.Service)).Any(service => RanksByUsage(service, state)))
-            return new(Moves(movable, run, null, most), leftAlone.ToImmutable(), underWay);
+        if (!movable.Concat(skipped.Select(left => left.Service)).Any(service => RanksByUsage(service, state)))
+            return new(Moves(movable, run, null, most), skipped.ToImmutable(), inProgress);
         run.PredictLoads();
         var byUsage = movable.Where(service => RanksByUsage(service, state)).ToDictionary(service => service.Id);
         var moves = Moves(movable, run, new HotNodeRelief(state, run, scope, byUsage, now), most);
-        return new(moves, leftAlone.ToImmutable(), underWay)
+        return new(moves, skipped.ToImmutable(), inProgress)
         {
             HotNodes = [.. HotNodeRelief.HotNodes(run.Nodes)
                 .Select(hot => new HotNode(hot.Node.Node, (double)hot.Score / NodeLoad.OnePercent))],

@@ -54,7 +54,7 @@ public sealed class RebalancingController : IController
             return new([], last + Settling);
         var scope = new RebalanceScope(services, MaxMovesInProgress, WithLocalData: false)
         {
-            WithGivenUp = false, MinAge = MinAge,
+            IncludesAbandoned = false, MinAge = MinAge,
         };
         Service[] byUsage = [.. services.Where(service => Rebalancer.RanksByUsage(service, state))];
         if (byUsage.Length > 0)

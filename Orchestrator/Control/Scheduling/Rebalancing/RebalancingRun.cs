@@ -23,7 +23,7 @@ internal sealed class RebalancingRun
     private readonly HashSet<NodeId> _nominated;
     private readonly HashSet<string> _moved = new(StringComparer.Ordinal);
     private StateSnapshot _state;
-    private Neighbours _neighbours;
+    private Colocation _neighbours;
     private RunNetworks _networks;
 
     public RebalancingRun(StateSnapshot state, DateTimeOffset now, RebalanceScope scope, UsageSnapshot? usage)
@@ -33,7 +33,7 @@ internal sealed class RebalancingRun
         _pools = new NodePools(_table);
         _nominated = [.. state.Unscoped.UnplacedTasks.Where(task => task.Nomination is not null)
             .Select(task => task.Nomination!.Node)];
-        _neighbours = new Neighbours(state, _table);
+        _neighbours = new Colocation(state, _table);
         _networks = new RunNetworks(state, new TaskAddresses(state));
     }
 
@@ -89,7 +89,7 @@ internal sealed class RebalancingRun
 
     public bool MayMove(ServiceTask task) => task is { Desired: TaskState.Running, Eviction: null, NodeId: { } node }
         && task.Status is { State: TaskState.Running, IsPrimary: false } && !_moved.Contains(task.Key)
-        && (_scope.WithGivenUp || task.StaysUntil is not { } until || until <= _now)
+        && (_scope.IncludesAbandoned || task.StaysUntil is not { } until || until <= _now)
         && _state.Node(node)?.IsReady == true;
 
     /// <returns>null if the replacement has a node already, or fits nowhere</returns>
@@ -103,7 +103,7 @@ internal sealed class RebalancingRun
     }
 
     /// <summary>Both tasks overlap for a while, so the replacement cannot reuse cluster-wide resources.</summary>
-    private Candidate? PlaceReplacement(SpecialNodes group, Candidate source) =>
+    private Candidate? PlaceReplacement(GroupNodes group, Candidate source) =>
         NodeFilters.Cluster.PassAll(group, source)
             ? new RankedPlacement(group, _pools.For(group), _table).PlaceNext()
             : null;
@@ -121,7 +121,7 @@ internal sealed class RebalancingRun
         return new(freed, added);
     }
 
-    private Candidate[] FullestFirst(IEnumerable<string> nodes, SpecialNodes group)
+    private Candidate[] FullestFirst(IEnumerable<string> nodes, GroupNodes group)
     {
         var branches = new BranchCounts(group, _pools.For(group));
         var sorted = nodes.Select(_table.Find).OfType<Candidate>().OrderBy(_ => 0);
@@ -176,7 +176,7 @@ internal sealed class RebalancingRun
         var load = default(LoadMove);
         if (_table.Loads.IsActive)
         {
-            load = LoadOf(SharedTasks.FollowersOf(task, _state).Append(task));
+            load = LoadOf(SharedTasks.AllSharersOf(task, _state).Append(task));
             source.Load!.Used -= load.Freed;
         }
         source.Usage = source.Usage.WithTask(request.Spec, task, -1);
@@ -188,7 +188,7 @@ internal sealed class RebalancingRun
     /// <returns>null if a sharer cannot be placed</returns>
     private StateSnapshot? StateAfter(ServiceTask task, FoundMove found)
     {
-        var sharers = SharedTasks.FollowersOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
+        var sharers = SharedTasks.AllSharersOf(task, _state).Where(SharedTasks.IsStaying).ToArray();
         var builder = new StateBuilder(_state, changes: 1 + sharers.Length);
         builder.Put(Table.Tasks, task, task with { NodeId = found.Target.Node.Id, Grant = found.Grant });
         foreach (var sharer in sharers)
@@ -226,10 +226,10 @@ internal sealed class RebalancingRun
     private TaskMove ApplyMove(Service service, ServiceTask task, FoundMove found, StateSnapshot after)
     {
         var source = _table.Find(task.NodeId!.Value.Value)!;
-        var changed = SharedTasks.FollowersOf(task, _state).Select(sharer => after.Task(sharer.Id)!.NodeId)
+        var changed = SharedTasks.AllSharersOf(task, _state).Select(sharer => after.Task(sharer.Id)!.NodeId)
             .Select(node => _table.Find(node!.Value.Value)!);
         _state = after;
-        _neighbours = new Neighbours(_state, _table);
+        _neighbours = new Colocation(_state, _table);
         _networks = new RunNetworks(_state, new TaskAddresses(_state));
         _moved.Add(task.Key);
         if (_table.Loads.IsActive)
@@ -245,9 +245,9 @@ internal sealed class RebalancingRun
         };
     }
 
-    private SpecialNodes ReadGroup(SchedulingRequest request, Candidate? leaving = null)
+    private GroupNodes ReadGroup(SchedulingRequest request, Candidate? leaving = null)
     {
-        var group = new SpecialNodes(request, _table, _neighbours, _networks).Read(_state, _now);
+        var group = new GroupNodes(request, _table, _neighbours, _networks).Read(_state, _now);
         if (leaving is not null)
             group.AddLeaving(leaving.Node.Key);
         return group;

@@ -1,9 +1,9 @@
 namespace Orchestrator.Control.Scheduling.Sharing;
 
 /// <summary>
-/// Tracks the source tasks whose network or volumes a group shares. Each task goes to a node that has a source for
-/// every dependency, and picks the least shared ones. A node whose sources already have their fair share is used only
-/// if no further source is pending.
+/// Tracks the tasks ("sources") whose network or volumes a task group shares. Each task of the group ("sharer") goes
+/// to a node that has a source for every dependency, and picks the least shared ones. A node whose sources already
+/// have their fair share is used only if no further source is pending.
 /// </summary>
 internal sealed class GroupDependencies
 {
@@ -33,7 +33,7 @@ internal sealed class GroupDependencies
     public Sources? FirstUnmet(Candidate candidate)
     {
         foreach (var sources in _all)
-            if (sources.On(candidate).Count == 0 || (sources.HasMoreToCome && IsFull(candidate, sources)))
+            if (sources.On(candidate).Count == 0 || (sources.HasUnassigned && IsFull(candidate, sources)))
                 return sources;
         return null;
     }
@@ -93,7 +93,7 @@ internal sealed class GroupDependencies
 
     private void Count(ImmutableArray<SharedTask> shared)
     {
-        foreach (var task in shared.Select(one => one.TaskId).Distinct()) // may be listed by both name and ID
+        foreach (var task in shared.Select(item => item.TaskId).Distinct()) // may be listed by both name and ID
             _sharers[task] = _sharers.GetValueOrDefault(task) + 1;
     }
 }
@@ -108,7 +108,7 @@ internal sealed record Sources(Dependency Dependency, Service? Service)
     public int MostSharers { get; init; }
 
     /// <summary>Some of the service's tasks are still unassigned.</summary>
-    public bool HasMoreToCome { get; init; }
+    public bool HasUnassigned { get; init; }
 
     /// <summary>Tasks that can be shared, by the index of their node's candidate.</summary>
     public IReadOnlyDictionary<int, List<ServiceTask>> ByNode { get; init; } = new Dictionary<int, List<ServiceTask>>();

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Sharing;
 
-/// <summary>Finds the tasks whose network or volumes other tasks share.</summary>
+/// <summary>Finds the tasks whose network or volumes are used by other tasks, called their sharers.</summary>
 internal static class SharedTasks
 {
     public static GroupDependencies Of(
@@ -24,17 +24,17 @@ internal static class SharedTasks
             return new Sources(dependency, service)
             {
                 MostSharers = MostSharers(service),
-                HasMoreToCome =
+                HasUnassigned =
                     state.TasksOf(service.Id).Values.Count(state.IsUnplaced) > placed.Of(service.Id).Count(),
                 ByNode = ByNode(service.Id, state, table, placed),
             };
         }
 
-        int MostSharers(Service of)
+        int MostSharers(Service source)
         {
             var replicas = state.Service(request.Service) is { } sharer ? state.ReplicasOf(sharer) : 1;
             var sharers = Math.Max(replicas, (ulong)own.Length + 1); // explain simulates one extra task
-            return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(of)));
+            return (int)Math.Ceiling(sharers / Math.Max(1.0, state.ReplicasOf(source)));
         }
     }
 
@@ -43,28 +43,28 @@ internal static class SharedTasks
         IEnumerable<Dependency> dependencies, IEnumerable<ServiceId> services, StateSnapshot state)
     {
         var all = new HashSet<ServiceId>();
-        var open = new Stack<ServiceId>(services.Concat(Named(dependencies)));
-        while (open.TryPop(out var next))
+        var pending = new Stack<ServiceId>(services.Concat(Named(dependencies)));
+        while (pending.TryPop(out var next))
             if (all.Add(next) && state.Service(next) is { } service)
                 foreach (var needed in Named(Dependencies.Of(service.Spec)))
-                    open.Push(needed);
+                    pending.Push(needed);
         return all;
 
-        IEnumerable<ServiceId> Named(IEnumerable<Dependency> those) =>
-            those.Select(each => state.ResolveService(each.Service)?.Id).OfType<ServiceId>();
+        IEnumerable<ServiceId> Named(IEnumerable<Dependency> list) =>
+            list.Select(item => state.ResolveService(item.Service)?.Id).OfType<ServiceId>();
     }
 
     /// <summary>The task's transitive sharers, which stop when it stops.</summary>
-    public static IReadOnlyCollection<ServiceTask> FollowersOf(ServiceTask task, StateSnapshot state)
+    public static IReadOnlyCollection<ServiceTask> AllSharersOf(ServiceTask task, StateSnapshot state)
     {
         if (state.SharersOf(task.Id).Count == 0)
             return [];
         var all = new Dictionary<TaskId, ServiceTask>();
-        var open = new Stack<ServiceTask>([task]);
-        while (open.TryPop(out var next))
+        var pending = new Stack<ServiceTask>([task]);
+        while (pending.TryPop(out var next))
             foreach (var sharer in state.SharersOf(next.Id).Values)
                 if (all.TryAdd(sharer.Id, sharer))
-                    open.Push(sharer);
+                    pending.Push(sharer);
         return all.Values;
     }
 
@@ -80,7 +80,7 @@ internal static class SharedTasks
         ServiceId service, StateSnapshot state, CandidateTable table, RunPlacements placed)
     {
         var byNode = new Dictionary<int, List<ServiceTask>>();
-        foreach (var task in state.TasksOf(service).Values.Where(one => IsStaying(one) && one.Suspension is null))
+        foreach (var task in state.TasksOf(service).Values.Where(t => IsStaying(t) && t.Suspension is null))
             if (table.Find(task.NodeId!.Value.Value) is { } candidate)
                 Add(task, candidate.Index);
         foreach (var (task, node) in placed.Of(service))

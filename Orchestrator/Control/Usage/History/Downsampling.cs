@@ -2,12 +2,15 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Merges the frames of one tier into a frame of the next.</summary>
+/// <summary>Merges frames into one of the next coarser tier. A frame holds all rows of one time step.</summary>
 public static class Downsampling
 {
-    /// <summary>Keeps only the keys of the last frame, so services that come and go do not add up.</summary>
-    /// <param name="frames">oldest first, each in the order of its keys</param>
-    /// <param name="merged">receives the rows, in the order of their keys</param>
+    /// <summary>
+    /// A k-way merge. For each usage key in the last frame, it merges that key's rows, and then the rows of the next
+    /// odd key, which hold deployment and scaling marks. Other keys are dropped, so removed services do not add up.
+    /// </summary>
+    /// <param name="frames">oldest first, each sorted by key</param>
+    /// <param name="merged">receives the rows, sorted by key</param>
     public static void Merge(ReadOnlySpan<List<HistoryRow>> frames, List<HistoryRow> merged)
     {
         merged.Clear();

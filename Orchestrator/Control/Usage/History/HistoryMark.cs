@@ -2,9 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>The deployments and the scaling of a service during one step. Stored as it is in memory.</summary>
-/// <param name="Time">of the last change, in Unix seconds</param>
-/// <param name="Revision">of the last deployment; 0 without one</param>
+/// <summary>A service's deployments and scaling during one time step. Its memory layout is stored.</summary>
+/// <param name="Time">the time of the last change, in Unix seconds</param>
+/// <param name="Revision">the revision of the last deployment; 0 without one</param>
 /// <param name="From">replicas before the first scaling</param>
 /// <param name="To">replicas after the last scaling</param>
 [StructLayout(LayoutKind.Sequential, Pack = 1)]

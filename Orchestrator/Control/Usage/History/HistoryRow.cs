@@ -42,7 +42,7 @@ public struct HistoryRow
 
     public static ulong MarkKeyOf(ulong key) => key | 1;
 
-    /// <param name="values">by <see cref="UsageMetric"/></param>
+    /// <param name="values">indexed by <see cref="UsageMetric"/></param>
     public static HistoryRow Of(ulong key, ReadOnlySpan<float> values)
     {
         var row = new HistoryRow { _key = key };
@@ -58,7 +58,7 @@ public struct HistoryRow
         return row;
     }
 
-    /// <summary>One row for a longer step.</summary>
+    /// <summary>Combines rows into one for a longer step.</summary>
     /// <param name="rows">at least one, with the same key, oldest first</param>
     public static HistoryRow Merge(ReadOnlySpan<HistoryRow> rows)
     {
@@ -77,7 +77,7 @@ public struct HistoryRow
         return sums.ToRow(key);
     }
 
-    /// <summary>With the checksum for the frame that begins at that time.</summary>
+    /// <summary>A copy with the checksum for the frame that begins at this time.</summary>
     public readonly HistoryRow Sealed(long start) => this with { _checksum = ChecksumAt(start) };
 
     public readonly bool IsIntact(long start) => _checksum == ChecksumAt(start);

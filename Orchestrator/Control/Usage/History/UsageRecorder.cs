@@ -4,20 +4,20 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Folds the leader's snapshots into frames of the finest tier.</summary>
+/// <summary>Aggregates the leader's usage snapshots into frames: the history rows of one 10 s step.</summary>
 /// <param name="since">the end of the stored history: later deployments and OOM kills are not recorded yet</param>
 public sealed class UsageRecorder(DateTimeOffset since)
 {
     public const int MaxServices = 10_000;
     public const int MaxNodes = 5_000;
 
-    /// <summary>Each service may have a mark too.</summary>
+    /// <summary>Each service may have a second row for its deployments and scaling.</summary>
     public const int MaxRows = (2 * MaxServices) + MaxNodes;
 
-    /// <summary>Samples between two scans of a cluster with more services than are recorded.</summary>
+    /// <summary>Above the service limit, the recorded services are chosen again after this many samples.</summary>
     private const int SamplesPerSelection = 300;
 
-    private readonly Dictionary<ServiceId, ServiceTrack> _services = [];
+    private readonly Dictionary<ServiceId, ServiceSeries> _services = [];
     private readonly Dictionary<NodeId, MetricAccumulator> _nodes = [];
     private readonly List<HistoryRow> _rows = [];
     private DateTimeOffset _since = since;
@@ -107,7 +107,7 @@ public sealed class UsageRecorder(DateTimeOffset since)
     }
 
     private void Track(ServiceId id) =>
-        CollectionsMarshal.GetValueRefOrAddDefault(_services, id, out _) ??= new ServiceTrack(id);
+        CollectionsMarshal.GetValueRefOrAddDefault(_services, id, out _) ??= new ServiceSeries(id);
 
     /// <summary>Autoscaled services, then the oldest: every leader chooses the same ones.</summary>
     private HashSet<ServiceId> Preferred(IEnumerable<Service> services)

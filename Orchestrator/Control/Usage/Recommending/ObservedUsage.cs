@@ -2,7 +2,7 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Control.Usage.Recommending;
 
-/// <summary>What one task of a service has used, in cores and bytes.</summary>
+/// <summary>The observed usage of one task of a service, in cores and bytes.</summary>
 /// <param name="Duration">the time for which running tasks were sampled</param>
 public sealed record ObservedUsage(TimeSpan Duration)
 {
@@ -26,27 +26,27 @@ public sealed record ObservedUsage(TimeSpan Duration)
 
     public static ObservedUsage Of(UsageTimeline timeline)
     {
-        var sampled = Known(timeline.ValuesOf(UsageMetric.PeakTaskMemory));
-        var kills = Known(timeline.ValuesOf(UsageMetric.OomKillLimit));
+        var sampled = Finite(timeline.ValuesOf(UsageMetric.PeakTaskMemory));
+        var kills = Finite(timeline.ValuesOf(UsageMetric.OomKillLimit));
         var dailyPeaks = timeline.ValuesOf(UsageMetric.PeakTaskMemory).Reverse().Chunk(Day / timeline.Step)
             .Select(day => day.Max());
         return new(TimeSpan.FromSeconds((long)sampled.Length * timeline.Step))
         {
             Cpu = Percentile90(timeline.ValuesOf(UsageMetric.BusiestTaskCpu)),
-            PeakCpu = Known(timeline.ValuesOf(UsageMetric.PeakTaskCpu)).DefaultIfEmpty().Max(),
-            CpuLimited = Known(timeline.ValuesOf(UsageMetric.CpuLimited)).DefaultIfEmpty().Average(),
+            PeakCpu = Finite(timeline.ValuesOf(UsageMetric.PeakTaskCpu)).DefaultIfEmpty().Max(),
+            CpuLimited = Finite(timeline.ValuesOf(UsageMetric.CpuLimited)).DefaultIfEmpty().Average(),
             Memory = Percentile90(dailyPeaks),
             PeakMemory = sampled.DefaultIfEmpty().Max(),
             OomKillLimit = kills.Length > 0 ? kills.Max() : null,
         };
     }
 
-    private static float[] Known(IEnumerable<float> values) => [.. values.Where(float.IsFinite)];
+    private static float[] Finite(IEnumerable<float> values) => [.. values.Where(float.IsFinite)];
 
     /// <summary>By nearest rank.</summary>
     private static double Percentile90(IEnumerable<float> values)
     {
-        var sorted = Known(values);
+        var sorted = Finite(values);
         Array.Sort(sorted);
         return sorted.Length == 0 ? 0 : sorted[(((sorted.Length * 9) + 9) / 10) - 1];
     }

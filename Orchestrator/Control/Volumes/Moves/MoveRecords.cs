@@ -2,12 +2,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>Finds and creates the stored records of moves. Pure.</summary>
+/// <summary>Finds and creates the records of volume moves. A move reserves its volumes with a hold. Pure.</summary>
 internal static class MoveRecords
 {
     public static IEnumerable<VolumeMove> AllIn(StateSnapshot state) => state.All(StoredKinds.VolumeMoves).Values;
 
-    /// <summary>The volume's move that is under way, or else its latest one.</summary>
+    /// <summary>The volume's move in progress, or else its latest one.</summary>
     public static VolumeMove? LatestOf(StateSnapshot state, string name) =>
         AllIn(state).Where(move => move.Volumes.Contains(name)).MaxBy(move => (!move.IsOver, move.Meta.CreatedAt));
 

@@ -1,15 +1,15 @@
 namespace Orchestrator.Control.Volumes.Moves;
 
-/// <summary>The state of one attempt's streams. It is not stored, and so ends with the leadership.</summary>
+/// <summary>The state of one volume transfer attempt. In memory only, so it is lost with the leadership.</summary>
 internal sealed record TransferStatus
 {
-    /// <summary>A step is running: the opening, the start or a pass.</summary>
+    /// <summary>A step is running: opening the streams, starting the receiver, or a copy pass.</summary>
     public bool IsBusy { get; init; } = true;
 
     /// <summary>The receiver was allowed to write.</summary>
     public bool IsStarted { get; init; }
 
-    /// <summary>Passes that were begun.</summary>
+    /// <summary>The number of copy passes begun.</summary>
     public int Passes { get; init; }
 
     /// <summary>The latest pass is the final one.</summary>
@@ -17,10 +17,10 @@ internal sealed record TransferStatus
 
     public long TotalBytes { get; init; }
 
-    /// <summary>Read in the latest pass.</summary>
+    /// <summary>Bytes read in the latest pass.</summary>
     public long Bytes { get; init; }
 
-    /// <summary>Read in the pass before it.</summary>
+    /// <summary>Bytes read in the previous pass.</summary>
     public long PreviousBytes { get; init; }
 
     /// <summary>When the latest frame arrived, or the step began.</summary>
@@ -50,6 +50,6 @@ internal enum TransferCommand
     Pass,
     FinalPass,
 
-    /// <summary>Executed before the step's changes are proposed; all others after they were accepted.</summary>
+    /// <summary>Runs before the step's changes are proposed. The other commands run after the commit.</summary>
     Close,
 }

@@ -10,7 +10,7 @@ public sealed record AccessSettings : IStoreObject
 
     [Key(0)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>PEM. Separate from the nodes' CA, so no certificate of one passes for the other.</summary>
+    /// <summary>PEM. Separate from the nodes' CA, so that neither accepts the other's certificates.</summary>
     [Key(1)] public required string CaCertificate { get; init; }
 
     /// <summary>PEM (PKCS 8). A secret.</summary>

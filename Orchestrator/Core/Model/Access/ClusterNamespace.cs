@@ -2,8 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A namespace. <see cref="Namespaces.Default"/> always exists, and has a row only once it has settings.
-/// </summary>
+/// <summary>A namespace. <see cref="Namespaces.Default"/> always exists; it has a row only with settings.</summary>
 [MessagePackObject]
 public sealed record ClusterNamespace : IStoreObject
 {

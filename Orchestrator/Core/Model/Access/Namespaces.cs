@@ -24,7 +24,7 @@ public static class Namespaces
     /// <summary>A name that is unique in the cluster. No valid name of an object contains a slash.</summary>
     public static string Qualify(string stored, string name) => stored.Length == 0 ? name : $"{stored}/{name}";
 
-    /// <summary>Ends a suggested command, which would otherwise act on the reader's own namespace.</summary>
+    /// <summary>The flag to append to a suggested command, which would otherwise use the user's namespace.</summary>
     public static string Flag(string stored) => stored.Length == 0 ? "" : $" --namespace {stored}";
 
     /// <summary>Names an object in a message that is read in the namespace <paramref name="reader"/>.</summary>

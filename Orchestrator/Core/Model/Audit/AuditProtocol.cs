@@ -2,8 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>One request in a node's audit log. It holds no body, query or error text, which could quote secrets.
-/// </summary>
+/// <summary>One request in a node's audit log. Omits body, query and error text, which could quote secrets.</summary>
 [MessagePackObject]
 public sealed record AuditEntry
 {
@@ -17,7 +16,7 @@ public sealed record AuditEntry
     /// <summary>The client left before the response. The change may have been applied.</summary>
     public const string Aborted = "aborted";
 
-    /// <summary>Stands for entries that were not recorded; the target has their number.</summary>
+    /// <summary>A placeholder for entries that were not recorded; the target has their number.</summary>
     public const string Dropped = "dropped";
 
     [Key(0)] public DateTimeOffset Time { get; init; }

@@ -45,7 +45,7 @@ public sealed record ScalingDecision
 
     [Key(2)] public int To { get; init; }
 
-    /// <summary>The count that <see cref="Cause"/> asks for, before <see cref="Limit"/>.</summary>
+    /// <summary>The count that <see cref="Cause"/> requires, before <see cref="Limit"/> is applied.</summary>
     [Key(3)] public int Desired { get; init; }
 
     [Key(4)] public ScalingCause Cause { get; init; }
@@ -58,7 +58,7 @@ public sealed record ScalingDecision
     [Key(7)] public string Message { get; init; } = "";
 }
 
-/// <summary>What one metric asks for.</summary>
+/// <summary>The replica count that one metric requires.</summary>
 [MessagePackObject]
 public sealed record MetricVerdict
 {

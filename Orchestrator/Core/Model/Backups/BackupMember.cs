@@ -2,17 +2,20 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The member of a replicated service in which the run of a slot template executes its command.</summary>
+/// <summary>
+/// The replica in which a dump command runs, for a volume name with a slot template. A lineage is an ID for a volume's
+/// data that survives moves and restores.
+/// </summary>
 [MessagePackObject]
 public sealed record BackupMember
 {
-    /// <summary>A plain name. Before a restore is admitted, the member that the user named, or empty.</summary>
+    /// <summary>Without a namespace prefix. Before a restore starts: the user's choice, or empty.</summary>
     [Key(0)] public string Volume { get; init; } = "";
 
-    /// <summary>Of a backup: the lineage of the data that the members share.</summary>
+    /// <summary>For a backup, the lineage of the data that the replicas share.</summary>
     [Key(1)] public string Lineage { get; init; } = "";
 
-    /// <summary>The lineages of the members' own copies. The shared lineage lasts while one of them does.</summary>
+    /// <summary>The lineages of the replicas' own volumes. The shared lineage lasts while one of them does.</summary>
     [Key(2)] public ImmutableArray<string> Copies { get; init; } = [];
 
     /// <summary>The members in which this backup has failed.</summary>

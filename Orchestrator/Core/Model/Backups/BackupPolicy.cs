@@ -10,12 +10,14 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 {
     public const string SlotTemplate = SlotTemplates.Slot;
 
-    /// <summary>A plain name, which may contain <see cref="SlotTemplate"/> once. Empty for the cluster state.</summary>
+    /// <summary>
+    /// Without a namespace prefix; may contain <see cref="SlotTemplate"/> once. Empty for the cluster state.
+    /// </summary>
     [Key(0)] public string Volume { get; init; } = "";
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>Of the volume and the secrets. For the cluster state, only of the secrets.</summary>
+    /// <summary>The namespace of the secrets, and of the volume if there is one.</summary>
     [Key(2)] public string Namespace { get; init; } = "";
 
     [Key(3)] public required BackupSettings Settings { get; init; }
@@ -31,7 +33,7 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
     /// <summary>Runs were queued for all scheduled times up to this one.</summary>
     [Key(7)] public DateTimeOffset ScheduledUntil { get; init; }
 
-    /// <summary>Plain names of the overdue volumes. Each new entry becomes an event.</summary>
+    /// <summary>The volumes whose backup is overdue, without namespace prefixes. New entries become events.</summary>
     [Key(8)] public ImmutableArray<string> Overdue { get; init; } = [];
 
     /// <summary>Encrypts the cluster state. Not a cluster secret, which a namespace's users could mount.</summary>
@@ -43,7 +45,7 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
     /// <summary>It existed before the stack declared it, so a rollback does not remove it.</summary>
     [Key(11)] public bool IsAdopted { get; init; }
 
-    /// <summary>Of the repositories whose newest backup was this policy's at the time.</summary>
+    /// <summary>The checks of repositories whose newest backup belonged to this policy at the time.</summary>
     [Key(12)] public ImmutableArray<RepositoryCheck> Checks { get; init; } = [];
 
     public bool IsCluster => Volume.Length == 0;
@@ -68,7 +70,7 @@ public sealed record BackupPolicy : IStoreObject, INamespaced
 [MessagePackObject]
 public sealed record BackupSettings
 {
-    /// <summary>In <see cref="CommandAccess"/>: the author may enter every task.</summary>
+    /// <summary>In <see cref="CommandAccess"/>: the policy's author may exec into every task.</summary>
     public const string AnyAccess = "*";
 
     public static readonly TimeSpan DefaultDowntime = BackupDefaults.MaxDowntime;

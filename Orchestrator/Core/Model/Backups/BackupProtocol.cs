@@ -28,7 +28,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>restic's host name of the snapshots, which identifies the volume.</summary>
     [Key(3)] public string Host { get; init; } = "";
 
-    /// <summary>Of a new snapshot; or those that a snapshot must have for the retention to apply.</summary>
+    /// <summary>The tags of a new snapshot, or those that a snapshot must have for the retention to apply.</summary>
     [Key(4)] public ImmutableArray<string> Tags { get; init; } = [];
 
     [Key(5)] public VolumeReference? Volume { get; init; }
@@ -66,7 +66,7 @@ public sealed record ResticStreamRequest : StreamRequest
     /// <summary>The part of the data that <see cref="ResticOperation.Verify"/> reads, as <c>N/TOTAL</c>.</summary>
     [Key(15)] public string Subset { get; init; } = "";
 
-    /// <summary>With <see cref="HadDataAt"/>: even a single new file is emptied data, if it is smaller.</summary>
+    /// <summary>With <see cref="HadDataAt"/>: a single new file below this size also counts as emptied data.</summary>
     [Key(16)] public long MinFileBytes { get; init; }
 }
 
@@ -156,15 +156,15 @@ public sealed record ResticResult
 
     [Key(2)] public string Warning { get; init; } = "";
 
-    /// <summary>Id of the new snapshot. With an error, of an incomplete one that could not be removed.</summary>
+    /// <summary>The new snapshot's ID. After an error: an incomplete snapshot that could not be removed.</summary>
     [Key(3)] public string Snapshot { get; init; } = "";
 
     [Key(4)] public long Bytes { get; init; }
 
-    /// <summary>Oldest first. Of the step that prunes: those that it has deleted.</summary>
+    /// <summary>Oldest first. After a prune, the deleted snapshots.</summary>
     [Key(5)] public ImmutableArray<ResticSnapshot> Snapshots { get; init; } = [];
 
-    /// <summary>Of a precopy: the value for <see cref="ResticStreamRequest.RereadSince"/>.</summary>
+    /// <summary>After a precopy, the value for <see cref="ResticStreamRequest.RereadSince"/>.</summary>
     [Key(6)] public DateTimeOffset? StartedAt { get; init; }
 
     [Key(7)] public bool IsNewRepository { get; init; }
@@ -175,14 +175,14 @@ public sealed record ResticResult
     /// <summary>The error is that the data was emptied in place. No snapshot was saved.</summary>
     [Key(9)] public bool IsEmptied { get; init; }
 
-    /// <summary>Information for the user that is no problem, such as a dump command's standard error.</summary>
+    /// <summary>Informational text for the user, such as a dump command's standard error.</summary>
     [Key(10)] public string Note { get; init; } = "";
 }
 
 [MessagePackObject]
 public sealed record ResticSnapshot
 {
-    /// <summary>A listing omits further tags. Enough for the names of the volumes that are saved in one stop.</summary>
+    /// <summary>A listing omits further tags. Enough for the names of the volumes that are saved together.</summary>
     public const int MaxTags = 128;
 
     /// <summary>Every snapshot of swarmnet has it.</summary>

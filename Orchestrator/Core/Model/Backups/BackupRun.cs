@@ -13,12 +13,12 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <inheritdoc cref="BackupPolicy.Namespace"/>
     [Key(2)] public string Namespace { get; init; } = "";
 
-    /// <summary>A plain name; empty for the cluster state.</summary>
+    /// <summary>The name without a namespace prefix; empty for the cluster state.</summary>
     [Key(3)] public string Volume { get; init; } = "";
 
     [Key(4)] public required BackupSettings Settings { get; init; }
 
-    /// <summary>Of a restore: the plain name under which the snapshot was taken. Empty for a backup.</summary>
+    /// <summary>For a restore, the volume name under which the snapshot was taken. Empty for a backup.</summary>
     [Key(5)] public string Source { get; init; } = "";
 
     [Key(6)] public BackupPhase Phase { get; init; }
@@ -28,11 +28,10 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>How often the step of the phase was started.</summary>
     [Key(8)] public int Attempts { get; init; }
 
-    /// <summary>The node that runs restic. Null for the leader's, and for a backup that is still queued.</summary>
+    /// <summary>The node that runs restic. Null if the leader does, and for a backup that is still queued.</summary>
     [Key(9)] public NodeId? NodeId { get; init; }
 
-    /// <summary>The new snapshot, or the one to restore. A restore starts with a prefix, or empty for the newest.
-    /// </summary>
+    /// <summary>The new snapshot, or the one to restore: initially an ID prefix, or empty for the newest.</summary>
     [Key(10)] public string Snapshot { get; init; } = "";
 
     /// <inheritdoc cref="ResticStreamRequest.Snapshot"/>
@@ -41,7 +40,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <inheritdoc cref="ResticStreamRequest.RereadSince"/>
     [Key(12)] public DateTimeOffset? PrecopiedAt { get; init; }
 
-    /// <summary>When the volume's tasks were told to stop.</summary>
+    /// <summary>When the stop of the volume's tasks was requested.</summary>
     [Key(13)] public DateTimeOffset? StoppedAt { get; init; }
 
     /// <summary>From <see cref="StoppedAt"/> until the tasks could start again.</summary>
@@ -54,14 +53,14 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>Why the run is waiting.</summary>
     [Key(17)] public string Waiting { get; init; } = "";
 
-    /// <summary>In an unfinished run, a request to stop it. Its holds stay until its step has ended.</summary>
+    /// <summary>In an unfinished run, a request to stop it. Its volumes stay reserved until its step ends.</summary>
     [Key(18)] public string Error { get; init; } = "";
 
     [Key(19)] public string Warning { get; init; } = "";
 
     /// <summary>
-    /// Of a backup: the <see cref="Model.Volume.Lineage"/> of the volume's accepted data. Of a restore: the lineage
-    /// that the volume gets; empty to keep its own.
+    /// For a backup, the <see cref="Model.Volume.Lineage"/> (data identity) of the volume's accepted data. For a
+    /// restore, the lineage that the volume gets; empty to keep its own.
     /// </summary>
     [Key(20)] public string Lineage { get; init; } = "";
 
@@ -74,10 +73,10 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>The user confirms that the volume's current data supersedes that of its earlier snapshots.</summary>
     [Key(23)] public bool AcceptsData { get; init; }
 
-    /// <summary>The restore leaves out the volumes that were saved in the same stop.</summary>
+    /// <summary>The restore skips the other volumes that were saved together with this one.</summary>
     [Key(24)] public bool IsAlone { get; init; }
 
-    /// <summary>Plain names of the tasks' other volumes that the author of the restore must not replace.</summary>
+    /// <summary>The tasks' other volumes that this restore's author may not replace, without prefixes.</summary>
     [Key(25)] public ImmutableArray<string> ForbiddenVolumes { get; init; } = [];
 
     /// <inheritdoc cref="ResticResult.IsOnNetworkStorage"/>
@@ -107,7 +106,7 @@ public sealed record BackupRun : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>A user has caused the <see cref="Error"/>.</summary>
     [Key(34)] public bool IsCancelled { get; init; }
 
-    /// <summary>It prepares and prunes for its whole group.</summary>
+    /// <summary>This run prepares and prunes the repository for its whole group.</summary>
     public bool IsFirst => Group.Length == 0 || Group == Id;
 
     public string Key => Id;

@@ -60,13 +60,13 @@ public sealed record AcmeAccount : IStoreObject
     /// <summary>PEM, PKCS #8.</summary>
     [Key(2)] public required string PrivateKey { get; init; }
 
-    /// <summary>Of the public key, as in RFC 7638.</summary>
+    /// <summary>The public key's JWK thumbprint (RFC 7638).</summary>
     [Key(3)] public required string Thumbprint { get; init; }
 
     /// <summary>Empty until the CA has registered the key.</summary>
     [Key(4)] public string Url { get; init; } = "";
 
-    /// <summary>The contact that the CA has.</summary>
+    /// <summary>The contact address that is registered with the CA.</summary>
     [Key(5)] public string Email { get; init; } = "";
 
     public string Key => DirectoryUrl;

@@ -13,14 +13,14 @@ public sealed record DnsDomain
     [Key(1)] public required string Provider { get; init; }
 
     /// <summary>
-    /// The version with lego's environment variables. They control a process on managers, so only an administrator's
-    /// request changes this id.
+    /// The secret version with lego's environment variables. They control a process on managers, so only an
+    /// administrator's request changes this ID.
     /// </summary>
     [Key(2)] public required FileId Secret { get; init; }
 
-    /// <summary>As stored, or <see cref="Namespaces.All"/>. No other namespace gets an ACME certificate here.</summary>
+    /// <summary>Stored names, or <see cref="Namespaces.All"/>. No other namespace gets an ACME certificate.</summary>
     [Key(3)] public ImmutableArray<string> AllowedNamespaces { get; init; } = [];
 
-    /// <summary>IP:PORT; empty for those of the leader's host.</summary>
+    /// <summary>IP:PORT; empty for the resolvers of the leader's host.</summary>
     [Key(4)] public ImmutableArray<string> Resolvers { get; init; } = [];
 }

@@ -15,13 +15,13 @@ public sealed record DomainCertificate : IStoreObject
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>As stored. The namespace whose services have the host, or had it last.</summary>
+    /// <summary>The namespace whose services have the host, or had it last; empty for the default one.</summary>
     [Key(2)] public string Namespace { get; init; } = "";
 
     /// <summary>Where the next certificate comes from; none while no service needs one.</summary>
     [Key(3)] public CertificateSource Source { get; init; }
 
-    /// <summary>What the gateway presents. It may be from a previous <see cref="Source"/>.</summary>
+    /// <summary>The certificate that the gateway presents. It may be from a previous <see cref="Source"/>.</summary>
     [Key(4)] public IssuedCertificate? Current { get; init; }
 
     /// <summary>An ACME certificate that another source replaced. Switching back then needs no order.</summary>
@@ -31,7 +31,7 @@ public sealed record DomainCertificate : IStoreObject
 
     [Key(7)] public CertificateFailure? Failure { get; init; }
 
-    /// <summary>A user asked for a new certificate.</summary>
+    /// <summary>A user has requested a new certificate.</summary>
     [Key(8)] public bool IsRenewalRequested { get; init; }
 
     /// <summary>When orders were last requested, oldest first. They count against the namespace's limit.</summary>

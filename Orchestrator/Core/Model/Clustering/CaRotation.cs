@@ -20,7 +20,7 @@ public sealed record CaRotation
     [Key(4)] public bool IsIssuing { get; init; }
 }
 
-/// <summary>Proves a CA to a node that trusts only its predecessor. Public.</summary>
+/// <summary>Authenticates a new CA to a node that trusts only the previous one. Contains no secret.</summary>
 [MessagePackObject]
 public sealed record CaSuccession
 {
@@ -35,7 +35,7 @@ public sealed record CaSuccession
 [MessagePackObject]
 public sealed record NodeTls
 {
-    /// <summary>The node's own. After a missed CA rotation, only this certificate is signed again.</summary>
+    /// <summary>The node's certificate. After a missed CA rotation, only this one is signed again.</summary>
     [Key(0)] public string Certificate { get; init; } = "";
 
     [Key(1)] public string Issuer { get; init; } = "";
@@ -54,11 +54,11 @@ public sealed record TrustSettings
     /// <summary>Fingerprint of the CA that must issue the node's certificate; empty: any trusted CA.</summary>
     [Key(1)] public string Issuer { get; init; } = "";
 
-    /// <summary>The node waits a random part of this first, so that nodes do not all reconnect at once.</summary>
+    /// <summary>The maximum random delay before the node acts, so that nodes do not all reconnect at once.</summary>
     [Key(2)] public TimeSpan Spread { get; init; }
 }
 
-/// <summary>From a node that may have missed a CA rotation. It holds no secret.</summary>
+/// <summary>Sent by a node that may have missed a CA rotation. Contains no secret.</summary>
 [MessagePackObject]
 public sealed record CatchUpRequest
 {
@@ -66,7 +66,7 @@ public sealed record CatchUpRequest
     [Key(0)] public string Certificate { get; init; } = "";
 }
 
-/// <summary>It holds no secret, and the node verifies every part.</summary>
+/// <summary>Contains no secret. The node verifies every part.</summary>
 [MessagePackObject]
 public sealed record CatchUpResponse
 {

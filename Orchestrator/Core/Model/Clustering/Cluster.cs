@@ -20,7 +20,7 @@ public sealed record Cluster : IStoreObject
     /// <summary>PEM (PKCS 8) of the root's key. A secret: never shown, never logged.</summary>
     [Key(4)] public string CaKey { get; init; } = "";
 
-    /// <summary>Whole tokens, <c>SWMTKN-1-…</c>; shown only by the API that exists for it.</summary>
+    /// <summary>The complete join token, <c>SWMTKN-1-…</c>. Only the dedicated API shows join tokens.</summary>
     [Key(5)] public string WorkerToken { get; init; } = "";
 
     [Key(6)] public string ManagerToken { get; init; } = "";

@@ -1,12 +1,12 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>What a task gets when it mounts the Docker engine's socket.</summary>
+/// <summary>The API that a task reaches when it mounts the Docker engine's socket.</summary>
 public enum DockerSocketMode
 {
     /// <summary>As in Docker's Swarm mode: this node's engine, and on a manager the cluster.</summary>
     Cluster,
 
-    /// <summary>The same without changes, environment variables and file contents.</summary>
+    /// <summary>The cluster API without writes, environment variables and file contents.</summary>
     ReadOnly,
 
     /// <summary>The engine's own socket.</summary>

@@ -9,17 +9,17 @@ public static class EngineNames
     /// <summary>The underscore after it ends the namespace's name, which cannot contain one.</summary>
     public const string Prefix = "swarmnet-ns_";
 
-    /// <param name="space">as stored</param>
+    /// <param name="space">the namespace in its stored form: empty for the default one</param>
     public static string Of(string space, string name) => space.Length == 0 ? name : $"{Prefix}{space}_{name}";
 
-    /// <returns>as stored</returns>
+    /// <returns>empty for the default namespace</returns>
     public static string NamespaceOf(string engineName) =>
         engineName.StartsWith(Prefix, StringComparison.Ordinal)
         && engineName.IndexOf('_', Prefix.Length) is > 0 and var end
             ? engineName[Prefix.Length..end]
             : "";
 
-    /// <summary>The name that users see.</summary>
+    /// <summary>The name that users see, without the namespace prefix.</summary>
     public static string Plain(string engineName) => NamespaceOf(engineName) is { Length: > 0 } space
         ? engineName[(Prefix.Length + space.Length + 1)..]
         : engineName;
@@ -29,7 +29,7 @@ public static class EngineNames
 
     /// <summary>Volume plugins may ignore case, or take a name as a path.</summary>
     /// <param name="name">with templates expanded</param>
-    /// <returns>why the name could lead to an object of another namespace; null if it cannot</returns>
+    /// <returns>why the name could refer to an object of another namespace; null if it cannot</returns>
     public static string? ProblemOf(string space, string name) =>
         name.Contains(Prefix, StringComparison.OrdinalIgnoreCase)
             ? $"the name '{name}' contains {Prefix}, which is reserved for namespaces: choose another name"

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What a Docker request to one node's engine needs to know from the cluster's state.</summary>
+/// <summary>Queries the cluster state for the volumes and images that a Docker request on one node affects.</summary>
 [MessagePackObject]
 public sealed record EngineUseRequest
 {
@@ -39,13 +39,13 @@ public sealed record EngineUse
 [MessagePackObject]
 public sealed record UsedImage
 {
-    /// <summary>As the spec names it.</summary>
+    /// <summary>The reference as written in the spec.</summary>
     [Key(0)] public required string Image { get; init; }
 
     /// <summary>The qualified name of one of its users.</summary>
     [Key(1)] public required string Service { get; init; }
 
-    /// <summary>Only earlier revisions name it. It is then in use only if it was pushed: no registry has it.</summary>
+    /// <summary>Only earlier revisions use the image. It is then kept only if pushed: no registry has it.</summary>
     [Key(2)] public bool IsForRollback { get; init; }
 }
 
@@ -59,10 +59,10 @@ public sealed record ResolvedVolume
     /// <summary>Why no container on this node may mount the name; empty if it may.</summary>
     [Key(2)] public string Refusal { get; init; } = "";
 
-    /// <summary>Without managers, the identities of the node's own copies decide.</summary>
+    /// <summary>Resolves a name without a manager, from the identities stored with the node's volumes.</summary>
     public static ResolvedVolume From(VolumeInventory? inventory, string name)
     {
-        var current = inventory?.Volumes.Where(found => found.Identity is { IsStale: false } one && one.Name == name)
+        var current = inventory?.Volumes.Where(found => found.Identity is { IsStale: false } id && id.Name == name)
             .MaxBy(found => found.Identity!.Generation);
         var isStale = current is null && inventory?.Volumes.Any(found => found.Identity?.Name == name) == true;
         return new ResolvedVolume

@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A problem that was announced with an event. The row lets the next leader announce only its end.</summary>
+/// <summary>A problem that was reported in an event. Stored so that a new leader does not report it again.</summary>
 [MessagePackObject]
 public sealed record OpenProblem : IStoreObject
 {
@@ -11,10 +11,10 @@ public sealed record OpenProblem : IStoreObject
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>Never reverts, so that a problem is announced at most twice.</summary>
+    /// <summary>Never reverts, so that a problem is reported at most twice.</summary>
     [Key(2)] public bool IsCritical { get; init; }
 
-    /// <summary>Of its event.</summary>
+    /// <summary>The attributes of its event.</summary>
     [Key(3)] public ImmutableSortedDictionary<string, string> Attributes { get; init; } = StringMap.Empty;
 
     public string Key => Id;

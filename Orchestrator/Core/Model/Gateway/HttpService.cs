@@ -36,7 +36,7 @@ public sealed record HttpService
     [Key(9)] public bool IsAuthServer { get; init; }
 }
 
-/// <summary>Requests wait while no task accepts them. Limits count per node.</summary>
+/// <summary>The proxy holds (queues) requests while no task accepts them. Limits count per node.</summary>
 [MessagePackObject]
 public sealed record HoldPolicy
 {
@@ -72,7 +72,7 @@ public sealed record HttpRoute
     [Key(4)] public string RedirectTo { get; init; } = "";
 }
 
-/// <summary>How a task of an earlier revision takes the requests of one route, if not as the route says.</summary>
+/// <summary>Overrides a route's port and protocol for a task of an earlier revision.</summary>
 [MessagePackObject]
 public sealed record RouteTarget
 {
@@ -124,7 +124,7 @@ public sealed record HttpPolicy
 [MessagePackObject]
 public sealed record GatewayPolicy
 {
-    /// <summary>Admits nobody, in every version of the proxy.</summary>
+    /// <summary>Denies all clients, in every version of the proxy.</summary>
     public static readonly GatewayPolicy Closed = new() { AllowedClients = ["0.0.0.0/32"], BasicAuth = "" };
 
     [Key(0)] public bool RedirectsToHttps { get; init; }

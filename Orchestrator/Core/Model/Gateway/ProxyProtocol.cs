@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Everything that a node's proxy knows. A proxy of an older version may still drain its connections, so these records
-/// only gain fields.
+/// The complete configuration of a node's proxy. A proxy of an older version may still drain its connections, so these
+/// records only gain fields.
 /// </summary>
 [MessagePackObject]
 public sealed record ProxyConfig
@@ -34,7 +34,7 @@ public sealed record ProxySettings
     /// <summary>In CIDR notation. Their connections may start with a PROXY protocol header.</summary>
     [Key(1)] public ImmutableArray<string> ProxyProtocolPeers { get; init; } = [];
 
-    /// <summary>Of the ACME account key. Answers HTTP-01 challenges for <see cref="CertificateSource.Acme"/>.</summary>
+    /// <summary>The ACME account key's thumbprint, for HTTP-01 with <see cref="CertificateSource.Acme"/>.</summary>
     [Key(2)] public string AcmeThumbprint { get; init; } = "";
 
     /// <summary>Null for ports 80 and 443 of every node.</summary>
@@ -54,7 +54,7 @@ public sealed record ProxyService
 
     [Key(4)] public ImmutableArray<string> VirtualAddresses { get; init; } = [];
 
-    /// <summary>Only those that may receive new requests. Idle connections to any other task are closed.</summary>
+    /// <summary>The tasks that may receive new requests. Idle connections to any other task are closed.</summary>
     [Key(5)] public ImmutableArray<ProxyTask> Tasks { get; init; } = [];
 
     [Key(6)] public NetworkPolicy? Policy { get; init; }
@@ -90,7 +90,7 @@ public sealed record ProxyTask
     /// <summary><c>web.1</c></summary>
     [Key(1)] public string Name { get; init; } = "";
 
-    /// <summary>On the network of its default route.</summary>
+    /// <summary>The task's address on the network of its default route.</summary>
     [Key(2)] public required string Address { get; init; }
 
     /// <inheritdoc cref="RoutedTask.HttpPort"/>
@@ -143,7 +143,7 @@ public sealed record ServedCertificate
 [MessagePackObject]
 public sealed record ProxyRequest
 {
-    /// <summary>If set, it is in force when the proxy responds.</summary>
+    /// <summary>If set, the proxy applies it before it responds.</summary>
     [Key(0)] public ProxyConfig? Config { get; init; }
 
     [Key(1)] public bool WantsTraffic { get; init; }
@@ -160,7 +160,7 @@ public sealed record ProxyRequest
 /// <summary>Whether a proxy's configuration is kept up to date.</summary>
 public enum NodeContact
 {
-    /// <summary>The request says nothing about it.</summary>
+    /// <summary>The request does not change this state.</summary>
     Unchanged = 0,
 
     Connected = 1,
@@ -168,7 +168,7 @@ public enum NodeContact
     /// <summary>The daemon runs, but has no session with the leader.</summary>
     NoManager = 2,
 
-    /// <summary>The host is shutting down, and wants no further requests.</summary>
+    /// <summary>The host is shutting down, and should receive no further requests.</summary>
     ShuttingDown = 3,
 }
 

@@ -37,7 +37,7 @@ public sealed record AuthServer
 {
     [Key(0)] public required ServiceId Service { get; init; }
 
-    /// <summary>Of the tasks.</summary>
+    /// <summary>The port on which the tasks listen.</summary>
     [Key(1)] public int Port { get; init; }
 }
 

@@ -1,17 +1,17 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>When a node asks the registry for the image of a new task.</summary>
+/// <summary>When a node pulls the image of a new task.</summary>
 public enum PullPolicy
 {
     /// <summary>
-    /// Each time, as a tag may mean another image by now; the node's own is taken when the registry does not answer. An
-    /// image that is pinned to a digest and is there is not asked for.
+    /// Every time, because the tag may have moved. If the registry does not respond, the local image is used. A local
+    /// image that is pinned to a digest is not pulled again.
     /// </summary>
     Always = 0,
 
-    /// <summary>When the node has none of that name.</summary>
+    /// <summary>Only if the node has no image of that name.</summary>
     Missing = 1,
 
-    /// <summary>Somebody else brings the images to the nodes.</summary>
+    /// <summary>The image must already be on the node.</summary>
     Never = 2,
 }

@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Model;
 
 /// <summary>
 /// A node's copy of a pushed image. Nodes report their copies as engine labels, so every manager can resolve a tag and
-/// find a source without asking the nodes. The API hides these labels.
+/// find a source without querying the nodes. The API hides these labels.
 /// </summary>
 /// <param name="Reference"><c>name:tag@digest</c></param>
 /// <param name="TaggedAt">

@@ -1,14 +1,14 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>What a run does that is due while another one goes on.</summary>
+/// <summary>A scheduled job's concurrency policy: applies when a run is due while another is active.</summary>
 public enum JobOverlap
 {
-    /// <summary>The run starts beside the other.</summary>
+    /// <summary>Both runs execute concurrently.</summary>
     Allow = 0,
 
-    /// <summary>The run is left out.</summary>
+    /// <summary>The new run is skipped.</summary>
     Forbid = 1,
 
-    /// <summary>The run takes the other's place.</summary>
+    /// <summary>The new run replaces the active one.</summary>
     Replace = 2,
 }

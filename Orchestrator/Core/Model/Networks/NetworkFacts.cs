@@ -21,10 +21,10 @@ public sealed record NetworkFacts
     public int TaskMtu { get; init; }
 
     /// <summary>The data paths to all other nodes.</summary>
-    public ImmutableArray<WayFacts> Ways { get; init; } = [];
+    public ImmutableArray<PeerPath> Ways { get; init; } = [];
 }
 
 /// <param name="Address">the other node's address</param>
 /// <param name="Longest">the size of the largest packet that made the round trip; 0 if none did</param>
 /// <param name="IsHeard">the other node's packets reach this host, although its firewall may drop them</param>
-public sealed record WayFacts(string Address, int Longest, bool IsHeard);
+public sealed record PeerPath(string Address, int Longest, bool IsHeard);

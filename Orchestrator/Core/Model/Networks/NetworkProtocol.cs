@@ -42,8 +42,7 @@ public sealed record NetworkSet : ManagerMessage
 
     [Key(12)] public ImmutableArray<TaskId> GoneTasks { get; init; } = [];
 
-    /// <summary>Null if they have not changed. Like certificates, only for <see cref="AgentAbilities.Gateway"/>.
-    /// </summary>
+    /// <summary>Null if unchanged. Like certificates, sent only with <see cref="AgentAbilities.Gateway"/>.</summary>
     [Key(13)] public ProxySettings? Proxy { get; init; }
 
     [Key(14)] public ImmutableArray<ServedCertificate> Certificates { get; init; } = [];
@@ -162,7 +161,7 @@ public sealed record RoutedService
 
     [Key(9)] public NetworkPolicy? Policy { get; init; }
 
-    /// <summary>No task serves, but a planned successor is starting: new TCP connections wait for it.</summary>
+    /// <summary>No task serves, but a planned replacement is starting: new TCP connections wait for it.</summary>
     [Key(10)] public bool HoldsConnections { get; init; }
 
     /// <summary>The task that <see cref="RoutedEndpoint.PrimaryAddress"/> leads to; null if there is none.</summary>
@@ -272,12 +271,12 @@ public sealed record RoutedTask
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
     /// <summary>
-    /// Its successor is on trial, so proxies use it only if no other task can be reached. Those before version 0.5
-    /// balance over both, as in any start-first update.
+    /// Its replacement is in its trial period, so proxies use this task only if no other can be reached. Proxies before
+    /// version 0.5 balance over both, as in any start-first update.
     /// </summary>
     [Key(18)] public bool IsStandby { get; init; }
 
-    /// <summary>An attached container.</summary>
+    /// <summary>True for a standalone container that is attached to the network.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);
 }
 

@@ -33,7 +33,7 @@ public sealed record SwarmNetwork : IStoreObject, INamespaced
 
     [Key(9)] public string Namespace { get; init; } = "";
 
-    /// <summary>Other namespaces whose services may join it; as stored, in ordinal order.</summary>
+    /// <summary>The stored names of other namespaces whose services may join it, in ordinal order.</summary>
     [Key(10)] public ImmutableArray<string> SharedWith { get; init; } = [];
 
     public string Key => Id.Value;
@@ -60,8 +60,7 @@ public sealed record NetworkSpec
 
     [Key(1)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
 
-    /// <summary>Drivers other than <see cref="Overlay"/> belong to each node's engine; see <see cref="ConfigFrom"/>.
-    /// </summary>
+    /// <summary>Drivers other than <see cref="Overlay"/> are node-local; see <see cref="ConfigFrom"/>.</summary>
     [Key(2)] public string Driver { get; init; } = Overlay;
 
     [Key(3)] public ImmutableSortedDictionary<string, string> Options { get; init; } = StringMap.Empty;
@@ -95,7 +94,7 @@ public sealed record AddressPool
     /// <summary><c>10.0.1.0/24</c></summary>
     [Key(0)] public string Subnet { get; init; } = "";
 
-    /// <summary>A part of the subnet; tasks get addresses of it only.</summary>
+    /// <summary>The part of the subnet from which tasks get addresses.</summary>
     [Key(1)] public string Range { get; init; } = "";
 
     [Key(2)] public string Gateway { get; init; } = "";

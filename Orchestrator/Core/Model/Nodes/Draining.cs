@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The drain deadline, which is a label of the node.</summary>
+/// <summary>The options of a drain, which are labels of the node: its deadline, and whether volumes move.</summary>
 public static class Draining
 {
     private static readonly ImmutableArray<string> Labels = [LabelNames.DrainDeadline, LabelNames.MoveVolumes];

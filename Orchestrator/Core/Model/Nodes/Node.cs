@@ -14,7 +14,7 @@ public sealed record Node : IStoreObject
 
     [Key(2)] public NodeSpec Spec { get; init; } = new();
 
-    /// <summary>As the node last described itself.</summary>
+    /// <summary>The node's latest report about itself.</summary>
     [Key(3)] public NodeDescription Description { get; init; } = new();
 
     [Key(4)] public NodeStatus Status { get; init; } = new();
@@ -36,18 +36,18 @@ public sealed record Node : IStoreObject
     /// <summary>Hosts may share a hostname.</summary>
     public string? UniqueName => null;
 
-    /// <summary>Its daemon has a session with the leader, or had one a moment ago.</summary>
+    /// <summary>The node's daemon has a session with the leader, or had one a moment ago.</summary>
     public bool IsReady => Status.State == NodeState.Ready;
 
     /// <summary>The node's tasks count as lost.</summary>
     public bool IsDown => Status.State == NodeState.Down;
 
-    /// <summary>It may be given new tasks.</summary>
+    /// <summary>The node accepts new tasks.</summary>
     public bool TakesTasks => IsAvailable && !IsDiskFull;
 
     public bool IsDiskFull => Description.EngineLabels.ContainsKey(LabelNames.DiskFull);
 
-    /// <summary>It is ready and active, and its runtime works.</summary>
+    /// <summary>The node is ready and active, and its runtime works.</summary>
     public bool IsAvailable =>
         IsReady && Spec.Availability == Availability.Active && Description.RuntimeError.Length == 0;
 
@@ -131,40 +131,40 @@ public sealed record NodeDescription
     public bool RunsImages => Runtime == "docker";
 }
 
-/// <summary>Features that tasks may require and that not every agent version supports.</summary>
+/// <summary>Features that not every agent version supports. Each member describes an agent that has it.</summary>
 [Flags]
 public enum AgentAbilities
 {
     None = 0,
 
-    /// <summary>It applies a service's <see cref="PullPolicy"/>; otherwise it pulls only missing images.</summary>
+    /// <summary>Applies a service's <see cref="PullPolicy"/>; older agents pull only missing images.</summary>
     PullPolicies = 1,
 
-    /// <summary>It provides secrets and configs; otherwise tasks would start without them.</summary>
+    /// <summary>Provides secrets and configs; otherwise tasks would start without them.</summary>
     TaskFiles = 2,
 
-    /// <summary>It expands templates with conditions; otherwise such a task fails.</summary>
+    /// <summary>Expands templates with conditions; otherwise such a task fails.</summary>
     Conditions = 4,
 
-    /// <summary>It runs probes and fences exclusive tasks. Released together with <see cref="Conditions"/>.</summary>
+    /// <summary>Runs probes, and stops exclusive tasks when isolated. Released with <see cref="Conditions"/>.</summary>
     ProbesAndFencing = Conditions,
 
-    /// <summary>It verifies, reports and removes volumes.</summary>
+    /// <summary>Verifies, reports and removes volumes.</summary>
     Volumes = 8,
 
-    /// <summary>It applies <see cref="ContainerSpec.NoNewPrivileges"/>.</summary>
+    /// <summary>Applies <see cref="ContainerSpec.NoNewPrivileges"/>.</summary>
     NoNewPrivileges = 512,
 
     /// <summary>Its DNS server supports <see cref="ServiceOptions.PublishNotReady"/>.</summary>
     PublishNotReady = 64,
 
-    /// <summary>It applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
+    /// <summary>Applies <see cref="ServiceOptions.DockerSocket"/>; else tasks get the engine's socket.</summary>
     TaskSockets = 1024,
 
-    /// <summary>It separates the volumes and networks of namespaces, and applies the whole security context.</summary>
+    /// <summary>Separates the volumes and networks of namespaces, and applies the whole security context.</summary>
     Teams = 4096,
 
-    /// <summary>It follows <see cref="TrustSettings"/>.</summary>
+    /// <summary>Follows <see cref="TrustSettings"/>.</summary>
     CaRotation = 2048,
 
     /// <summary>The daemon's settings allow <see cref="ServiceOptions.Privileged"/>.</summary>
@@ -176,40 +176,40 @@ public enum AgentAbilities
     /// <summary>The daemon's settings allow <see cref="ServiceOptions.HostPid"/>.</summary>
     AllowsHostPid = 32768,
 
-    /// <summary>It runs the proxy for domains and the mesh, and enforces network policies.</summary>
+    /// <summary>Runs the proxy for domains and the mesh, and enforces network policies.</summary>
     Gateway = 65536,
 
-    /// <summary>It runs init containers and sidecars, and supports scratch volumes and secrets as variables.</summary>
+    /// <summary>Runs init containers and sidecars, and supports scratch volumes and secrets as variables.</summary>
     Pods = 131072,
 
-    /// <summary>It resolves and balances service names.</summary>
+    /// <summary>Resolves and balances service names.</summary>
     ServiceNames = 262144,
 
-    /// <summary>It moves, backs up and restores volumes.</summary>
+    /// <summary>Moves, backs up and restores volumes.</summary>
     VolumeTransfers = 524288,
 
-    /// <summary>It sends a <see cref="UsageReport"/> periodically.</summary>
+    /// <summary>Sends a <see cref="UsageReport"/> periodically.</summary>
     UsageReports = 1048576,
 
-    /// <summary>Its proxy holds requests for services that are scaled to zero.</summary>
+    /// <summary>Its proxy queues requests for services that are scaled to zero.</summary>
     Activation = 2097152,
 
-    /// <summary>It runs plugins, and reports those that are installed.</summary>
+    /// <summary>Runs plugins, and reports those that are installed.</summary>
     Plugins = 4194304,
 
-    /// <summary>It waits for the values of secrets with a driver; else tasks would get empty files.</summary>
+    /// <summary>Waits for the values of secrets with a driver; else tasks would get empty files.</summary>
     SecretDrivers = 8388608,
 
-    /// <summary>It enforces the downtime limit of a backup, and records the identity of volume copies.</summary>
+    /// <summary>Enforces the downtime limit of a backup, and records the identity of volume copies.</summary>
     DataSafety = 16777216,
 
-    /// <summary>It runs role probes, and resolves and routes <c>primary.SERVICE</c>.</summary>
+    /// <summary>Runs role probes, and resolves and routes <c>primary.SERVICE</c>.</summary>
     RoleProbes = 33554432,
 
-    /// <summary>It checks repositories, copies a volume for a dump, and lets a database listen before a load.</summary>
+    /// <summary>Checks repositories, copies a volume for a dump, and lets a database listen before a load.</summary>
     SafeRestores = 67108864,
 
-    /// <summary>It runs an idle program in the tasks of <c>exec --new</c>; else they would run the service's.</summary>
+    /// <summary>Runs an idle program in the tasks of <c>exec --new</c>, instead of the service's command.</summary>
     OneOffs = 134217728,
 }
 
@@ -237,8 +237,7 @@ public sealed record NodeStatus
     /// <summary>The node is down, and does not respond through the overlay network either.</summary>
     [Key(4)] public bool IsDataPathDown { get; init; }
 
-    /// <summary>Null if version 0.4 or earlier wrote the status, or must read it. Read <see cref="Conditions"/>.
-    /// </summary>
+    /// <summary>Null if version 0.4 or earlier wrote or must read the status. Use <see cref="Conditions"/>.</summary>
     [Key(5)] public NodeConditions? StoredConditions { get; init; }
 
     public NodeConditions Conditions => StoredConditions ?? ReleasedTexts.ConditionsOf(this);
@@ -258,7 +257,7 @@ public sealed record NodeStatus
     };
 }
 
-/// <summary>What the managers know of a node that is not ready.</summary>
+/// <summary>Details about a node that is not ready.</summary>
 [Flags]
 public enum NodeConditions
 {

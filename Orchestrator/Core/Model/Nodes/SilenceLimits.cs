@@ -25,11 +25,11 @@ public readonly record struct SilenceLimits(TimeSpan Heartbeat, TimeSpan Suspect
     {
         spec ??= new ClusterSpec();
         var heartbeat = HeartbeatOf(spec.HeartbeatPeriod, nodes);
-        var slower = heartbeat / spec.HeartbeatPeriod;
+        var stretch = heartbeat / spec.HeartbeatPeriod;
         return new SilenceLimits(
             heartbeat,
-            (Read(spec, LabelNames.SuspectAfter) ?? spec.HeartbeatPeriod * Defaults.HeartbeatsToSuspect) * slower,
-            (Read(spec, LabelNames.DownAfter) ?? spec.HeartbeatPeriod * Defaults.HeartbeatGrace) * slower);
+            (Read(spec, LabelNames.SuspectAfter) ?? spec.HeartbeatPeriod * Defaults.HeartbeatsToSuspect) * stretch,
+            (Read(spec, LabelNames.DownAfter) ?? spec.HeartbeatPeriod * Defaults.HeartbeatGrace) * stretch);
     }
 
     /// <summary>
@@ -50,15 +50,15 @@ public readonly record struct SilenceLimits(TimeSpan Heartbeat, TimeSpan Suspect
         foreach (var label in (string[])[LabelNames.SuspectAfter, LabelNames.DownAfter])
             if (spec.Labels.TryGetValue(label, out var text) && !DurationSyntax.TryParse(text, out _))
                 return $"label {label}: '{text}' is not a valid duration: expected a value such as 3s";
-        var (limits, beat) = (Of(spec, nodes: 0), Text(spec.HeartbeatPeriod));
+        var (limits, period) = (Of(spec, nodes: 0), Text(spec.HeartbeatPeriod));
         if (spec.Labels.ContainsKey(LabelNames.DownAfter) && limits.Down < spec.HeartbeatPeriod * MinDown)
             return $"label {LabelNames.DownAfter}: {Text(limits.Down)} is too short, since nodes send a heartbeat "
-                + $"every {beat}: use at least {Text(spec.HeartbeatPeriod * MinDown)}, or a shorter heartbeat period";
+                + $"every {period}: use at least {Text(spec.HeartbeatPeriod * MinDown)}, or a shorter heartbeat period";
         if (!spec.Labels.ContainsKey(LabelNames.SuspectAfter))
             return null;
         if (limits.Suspect < spec.HeartbeatPeriod * MinSuspect)
             return $"label {LabelNames.SuspectAfter}: {Text(limits.Suspect)} is too short, since nodes send a "
-                + $"heartbeat every {beat}: use at least {Text(spec.HeartbeatPeriod * MinSuspect)}, or a shorter "
+                + $"heartbeat every {period}: use at least {Text(spec.HeartbeatPeriod * MinSuspect)}, or a shorter "
                 + "heartbeat period";
         return limits.Suspect < limits.Down
             ? null

@@ -16,8 +16,7 @@ public sealed record IdentityProvider : IStoreObject, IRoleHolder
     /// <summary>For a provider with <see cref="SignIn"/>, this is the client id. Never changes.</summary>
     [Key(3)] public required string Audience { get; init; }
 
-    /// <summary>Whether people log in through the CLI and the web UI; otherwise tokens are obtained elsewhere.
-    /// </summary>
+    /// <summary>Whether users log in through the CLI and web UI; otherwise tokens are obtained elsewhere.</summary>
     [Key(4)] public bool SignIn { get; init; }
 
     /// <summary>A secret; empty for a public client.</summary>

@@ -37,7 +37,7 @@ public sealed record PluginReport
     /// <summary>The reason for the phase; for a running plugin, a recent failure.</summary>
     [Key(3)] public string Error { get; init; } = "";
 
-    /// <summary>After failures, since the plugin was last enabled or configured.</summary>
+    /// <summary>Restarts after failures, since the plugin was last enabled or configured.</summary>
     [Key(4)] public int Restarts { get; init; }
 
     [Key(5)] public DateTimeOffset? Since { get; init; }
@@ -53,7 +53,7 @@ public sealed record PluginReport
 
 public enum PluginPhase
 {
-    /// <summary>The files are usable, and no process is wanted.</summary>
+    /// <summary>The files are usable, and the plugin is not meant to run here.</summary>
     Installed = 0,
     Starting = 1,
     Running = 2,

@@ -37,8 +37,8 @@ public sealed record QueueSettings
             yield return "reclaimable=false";
     }
 
-    public static bool AreEqual(QueueSettings? one, QueueSettings? other) =>
-        ReferenceEquals(one, other) || (one?.Describe() ?? []).SequenceEqual(other?.Describe() ?? []);
+    public static bool AreEqual(QueueSettings? first, QueueSettings? other) =>
+        ReferenceEquals(first, other) || (first?.Describe() ?? []).SequenceEqual(other?.Describe() ?? []);
 }
 
 [MessagePackObject]
@@ -55,7 +55,7 @@ public sealed record ResourceGuarantee
 
     [Key(2)] public bool IsRelative { get; init; }
 
-    /// <summary>Only of a relative guarantee.</summary>
+    /// <summary>Meaningful only for a relative guarantee.</summary>
     public double Percent => Amount / 100.0;
 }
 

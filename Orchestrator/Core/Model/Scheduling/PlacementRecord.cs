@@ -17,7 +17,7 @@ public sealed record PlacementRecord : IStoreObject
     /// <summary>Node ids, from slot 1; empty for a slot that has not run.</summary>
     [Key(2)] public ImmutableArray<string> Nodes { get; init; } = [];
 
-    /// <summary>Null unless the service has project paths.</summary>
+    /// <summary>The node with the service's relative bind mounts (project paths); null if there are none.</summary>
     [Key(3)] public PathHome? Home { get; init; }
 
     public string Namespace => ServiceName[..Math.Max(0, ServiceName.IndexOf('/', StringComparison.Ordinal))];

@@ -5,10 +5,10 @@ namespace Orchestrator.Core.Model;
 [MessagePackObject]
 public sealed record ResourceRequirements
 {
-    /// <summary>What the runtime enforces.</summary>
+    /// <summary>Enforced by the runtime.</summary>
     [Key(0)] public ResourceLimits? Limits { get; init; }
 
-    /// <summary>What the scheduler sets aside on the node.</summary>
+    /// <summary>Reserved on the node by the scheduler.</summary>
     [Key(1)] public NodeResources? Reservations { get; init; }
 }
 

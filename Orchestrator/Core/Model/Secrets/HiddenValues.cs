@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Where a container's settings contain secrets. The agent stores it as a container label, from which the API knows
-/// what to remove from an engine's responses.
+/// Marks the container settings that contain secrets. The agent stores it as a container label, which the API uses to
+/// redact an engine's responses.
 /// </summary>
 public sealed record HiddenValues
 {
@@ -23,22 +23,22 @@ public sealed record HiddenValues
     /// <summary>Indexes into <see cref="ContainerSpec.Args"/>.</summary>
     public ImmutableArray<int> Args { get; init; } = [];
 
-    /// <summary>The arguments of a probe contain a secret, so those of no exec may be shown.</summary>
+    /// <summary>A probe's arguments contain a secret, so the arguments of every exec are hidden.</summary>
     public bool InProbes { get; init; }
 
     public static HiddenValues Parse(string label)
     {
-        var words = label.Split(' ');
+        var tokens = label.Split(' ');
         return new HiddenValues
         {
             Variables = [.. Values(VariableTag).Select(name => Uri.UnescapeDataString(name))],
             Command = Indexes(CommandTag),
             Args = Indexes(ArgumentTag),
-            InProbes = words.Contains(ProbeTag),
+            InProbes = tokens.Contains(ProbeTag),
         };
 
         IEnumerable<string> Values(string tag) =>
-            words.Where(word => word.StartsWith(tag, StringComparison.Ordinal)).Select(word => word[tag.Length..]);
+            tokens.Where(token => token.StartsWith(tag, StringComparison.Ordinal)).Select(token => token[tag.Length..]);
 
         ImmutableArray<int> Indexes(string tag) =>
         [

@@ -29,8 +29,7 @@ public abstract record TaskFile : IStoreObject, INamespaced
 
     [Key(8)] public string Namespace { get; init; } = "";
 
-    /// <summary>Only for a secret: the plugin that provides a value to each task. <see cref="Data"/> is then empty.
-    /// </summary>
+    /// <summary>The plugin that provides a secret's value to each task. <see cref="Data"/> is then empty.</summary>
     [Key(9)] public DriverConfig? Driver { get; init; }
 
     public string Key => Id.Value;

@@ -12,7 +12,7 @@ public sealed record TaskTokenSet : ManagerMessage
     /// <summary>By task id. Secrets: never logged, and kept in memory only.</summary>
     [Key(0)] public ImmutableSortedDictionary<string, string> Tokens { get; init; } = StringMap.Empty;
 
-    /// <summary>PEM, of the API's CA.</summary>
+    /// <summary>The API's CA certificate, as PEM.</summary>
     [Key(1)] public string CaCertificate { get; init; } = "";
 
     /// <summary>The API's <c>tcp://</c> addresses.</summary>

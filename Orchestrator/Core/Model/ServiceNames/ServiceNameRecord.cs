@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>A DNS name on one network that leads to the tasks of some services.</summary>
+/// <summary>A DNS name on one network for the tasks of some services, like a Kubernetes Service.</summary>
 [MessagePackObject]
 public sealed record ServiceNameRecord : IStoreObject, INamespaced
 {
@@ -29,7 +29,7 @@ public sealed record ServiceNameSpec
 {
     [Key(0)] public required string Name { get; init; }
 
-    /// <summary>One DNS label. Several service names may have the same.</summary>
+    /// <summary>One DNS label. It need not be unique among service names.</summary>
     [Key(1)] public required string DnsName { get; init; }
 
     [Key(2)] public ImmutableSortedDictionary<string, string> Labels { get; init; } = StringMap.Empty;
@@ -39,7 +39,7 @@ public sealed record ServiceNameSpec
     /// <summary>Names of services of the same namespace, which need not exist.</summary>
     [Key(4)] public ImmutableArray<string> Services { get; init; } = [];
 
-    /// <summary>Empty: every port leads to the same port of the tasks.</summary>
+    /// <summary>If empty, every port maps to the same port of the tasks.</summary>
     [Key(5)] public ImmutableArray<MappedPort> Ports { get; init; } = [];
 
     [Key(6)] public bool Headless { get; init; }
@@ -54,7 +54,7 @@ public sealed record ServiceNameSpec
     public bool NeedsAddress => !Headless && ExternalName.Length == 0;
 }
 
-/// <summary>A port of a service name, and the tasks' port that it leads to.</summary>
+/// <summary>A port of a service name, and the tasks' port that it maps to.</summary>
 [MessagePackObject]
 public sealed record MappedPort
 {

@@ -134,7 +134,7 @@ public sealed record Mount
 
     [Key(3)] public bool ReadOnly { get; init; }
 
-    /// <summary>Only older versions store it. It means nothing on Linux, and docker never shows it.</summary>
+    /// <summary>Only older versions store it. It has no effect on Linux, and Docker never shows it.</summary>
     [Key(4)] public string Consistency { get; init; } = "";
 
     [Key(5)] public BindOptions? Bind { get; init; }

@@ -13,7 +13,7 @@ public static class ContainerUser
 
     public static bool IsRoot(string user) => UserOf(user) is "root" || IdOf(user) == 0;
 
-    /// <summary>Takes from the image what the spec leaves open.</summary>
+    /// <summary>Fills in the image's user where the spec has none.</summary>
     public static string Complete(string user, string ofImage) =>
         HasOnlyGroup(user) ? (UserOf(ofImage) is { Length: > 0 } name ? name : "0") + user[1..]
         : user.Length > 0 ? user

@@ -3,7 +3,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The order of updates and rollbacks that state none. It is derived from the spec and never stored.</summary>
+/// <summary>The update and rollback order for specs that set none. Derived from the spec, and never stored.</summary>
 internal static class DefaultOrder
 {
     public static UpdateOrder Of(ServiceSpec spec) =>

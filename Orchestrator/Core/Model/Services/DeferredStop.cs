@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What keeps a removed service reachable until the services that depend on it have stopped.</summary>
+/// <summary>Keeps a removed service reachable until the services that depend on it have stopped.</summary>
 [MessagePackObject]
 public sealed record DeferredStop
 {

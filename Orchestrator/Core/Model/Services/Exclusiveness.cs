@@ -29,7 +29,7 @@ public static class Exclusiveness
         && origin.StartsWith("StatefulSet/", StringComparison.Ordinal);
 
     /// <summary>
-    /// Clients before 0.4 make every StatefulSet without a claim exclusive. Later ones always give such a set
+    /// Clients before 0.4 mark every StatefulSet without a volume claim as exclusive. Later ones always give such a set
     /// <see cref="ServiceOptions.Reschedule"/>.
     /// </summary>
     private static bool IsImplied(ServiceSpec spec) => IsStatefulSet(spec) && !ServiceOptions.Reschedule.IsSet(spec)

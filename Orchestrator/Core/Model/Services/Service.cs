@@ -36,15 +36,13 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>The routing mesh ports, each with its requested or assigned number.</summary>
     [Key(9)] public ImmutableArray<PortConfig> IngressPorts { get; init; } = [];
 
-    /// <summary><see cref="RegistryAuth"/> before the last change: a rollback may need those of another registry.
-    /// </summary>
+    /// <summary>The previous <see cref="RegistryAuth"/>: a rollback may need another registry's credentials.</summary>
     [Key(10)] public string PreviousRegistryAuth { get; init; } = "";
 
     /// <summary>Null unless the service is a job.</summary>
     [Key(11)] public JobStatus? Job { get; init; }
 
-    /// <summary>The virtual addresses of <c>primary.NAME</c>, one for each network; empty without a role probe.
-    /// </summary>
+    /// <summary>The virtual addresses of <c>primary.NAME</c>, one per network; empty without a role probe.</summary>
     [Key(12)] public ImmutableArray<NetworkAddress> PrimaryAddresses { get; init; } = [];
 
     /// <summary>The one-shot tasks that were running when a deployment changed the service. Its update waits.</summary>
@@ -56,7 +54,7 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>Null unless the service still serves another one's <see cref="PendingRoutes"/>.</summary>
     [Key(15)] public FormerRoutes? FormerRoutes { get; init; }
 
-    /// <summary>The scopes whose maintenance page no deployment has set; empty text for the whole service.</summary>
+    /// <summary>The route scopes whose maintenance page was set manually; "" means the whole service.</summary>
     [Key(16)] public ImmutableArray<string> ManualMaintenance { get; init; } = [];
 
     public string Key => Id.Value;
@@ -123,7 +121,7 @@ public sealed record UpdateStatus
     /// <summary>The number of canary tasks, after which the update waits for promotion; 0 = no canary.</summary>
     [Key(6)] public int Canary { get; init; }
 
-    /// <summary>It is paused because new tasks failed.</summary>
+    /// <summary>The update is paused because new tasks failed.</summary>
     [Key(7)] public bool HasFailed { get; init; }
 
     /// <summary>Not stored while version 0.4 or earlier must read the status. Read <see cref="Reason"/>.</summary>
@@ -145,7 +143,7 @@ public sealed record UpdateStatus
         this with { Message = message, StoredReason = reason, StoredWait = "" };
 }
 
-/// <summary>What <see cref="UpdateStatus.Message"/> reports. Decisions read this, never the text.</summary>
+/// <summary>The machine-readable form of <see cref="UpdateStatus.Message"/>. Code never parses the text.</summary>
 public enum UpdateReason
 {
     None = 0,

@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// A service as its user wrote it. What the user left out stays null or empty, so that the spec can be read, edited and
-/// written back without turning defaults into settings; <see cref="Defaults"/> says what absence means.
+/// A service as its user wrote it. Omitted values stay null or empty, so that the spec can be read, edited and written
+/// back without turning defaults into settings. See <see cref="Defaults"/> for the default values.
 /// </summary>
 [MessagePackObject]
 public sealed record ServiceSpec
@@ -33,8 +33,8 @@ public sealed record ServiceSpec
     [Key(8)] public string Namespace { get; init; } = "";
 
     /// <summary>
-    /// Set by the API from the callers' permissions; not part of the API, and not of the task template. A task has
-    /// those of its revision and those of the current spec.
+    /// Derived from the callers' permissions; not part of the API or the task template. A task has the restrictions of
+    /// both its revision and the current spec.
     /// </summary>
     [Key(9)] public HostRestrictions Restrictions { get; init; }
 

@@ -3,7 +3,7 @@ namespace Orchestrator.Core.Model;
 /// <summary>Fills in a spec's defaults, for clients that request them and for comparing specs.</summary>
 internal static class SpecDefaults
 {
-    /// <summary>What <c>insertDefaults=true</c> shows. Never write it back: defaults would become settings.</summary>
+    /// <summary>For <c>insertDefaults=true</c>. Never store the result: defaults would become settings.</summary>
     public static ServiceSpec Insert(ServiceSpec spec) => spec with
     {
         Template = Insert(spec.Template),

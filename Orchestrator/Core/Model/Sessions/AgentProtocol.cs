@@ -121,11 +121,11 @@ public sealed record AssignmentSet : ManagerMessage
     /// <summary>Deleted tasks, which the agent must stop and clean up.</summary>
     [Key(4)] public ImmutableArray<TaskId> Removed { get; init; } = [];
 
-    /// <param name="taken">the number of the last set received in the session; 0 if none</param>
-    public bool Follows(ulong taken) => Complete || (taken > 0 && AppliesTo == taken);
+    /// <param name="last">the number of the last set received in the session; 0 if none</param>
+    public bool Follows(ulong last) => Complete || (last > 0 && AppliesTo == last);
 }
 
-/// <summary>All a node needs to run one task.</summary>
+/// <summary>The data that a node needs to run one task.</summary>
 [MessagePackObject]
 public sealed record Assignment
 {
@@ -141,7 +141,7 @@ public sealed record Assignment
 
     [Key(5)] public required NodeId NodeId { get; init; }
 
-    /// <summary>Hold in <see cref="TaskState.Ready"/>, run to <see cref="TaskState.Running"/>, or stop.</summary>
+    /// <summary>Wait in <see cref="TaskState.Ready"/>, advance to <see cref="TaskState.Running"/>, or stop.</summary>
     [Key(6)] public TaskState Desired { get; init; }
 
     /// <summary>The status stored by the managers. The agent reports only newer ones.</summary>
@@ -280,7 +280,7 @@ public sealed record LogCancel : ManagerMessage
 [MessagePackObject]
 public sealed record NodeRemoved : ManagerMessage;
 
-/// <summary>Which part of a log is wanted.</summary>
+/// <summary>Selects the part of a log to return.</summary>
 [MessagePackObject]
 public sealed record LogOptions
 {
@@ -303,8 +303,8 @@ public sealed record LogOptions
     [Key(5)] public bool Use { get; init; }
 
     /// <summary>
-    /// An init container or sidecar. A task that has none of this name gives its main container, so the manager
-    /// requests only tasks for which that is right.
+    /// The name of an init container or sidecar. A task without such a container returns its main container's log, so
+    /// the manager requests only tasks for which that is correct.
     /// </summary>
     [Key(6)] public string Container { get; init; } = "";
 

@@ -31,7 +31,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>Null unless a rollback created it.</summary>
     [Key(8)] public ulong? RollbackTo { get; init; }
 
-    /// <summary>Those that the same deployment covered. Each has its own history.</summary>
+    /// <summary>The other namespaces that the same deployment covered. Each has its own history.</summary>
     [Key(9)] public ImmutableArray<string> OtherNamespaces { get; init; } = [];
 
     /// <summary>Ordered by name, as are the service names and files.</summary>
@@ -41,7 +41,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
 
     [Key(12)] public ImmutableArray<RecordedFile> Files { get; init; } = [];
 
-    /// <summary>All that the services and service names use, including external ones.</summary>
+    /// <summary>The networks that the services and service names use, including external ones.</summary>
     [Key(13)] public ImmutableArray<RecordedNetwork> Networks { get; init; } = [];
 
     /// <summary>Ordered by volume.</summary>
@@ -76,7 +76,7 @@ public sealed record RecordedService
     /// <inheritdoc cref="Service.RegistryAuth"/>
     [Key(2)] public string RegistryAuth { get; init; } = "";
 
-    /// <summary>A rollback has left this one-shot service alone. Its next deployment gets this earlier image.</summary>
+    /// <summary>A rollback has skipped this one-shot service. Its next deployment gets this earlier image.</summary>
     [Key(3)] public string? RolledBackImage { get; init; }
 }
 

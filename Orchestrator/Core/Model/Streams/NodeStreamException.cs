@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>A stream could not be opened. The message follows the name of a task.</summary>
+/// <summary>A stream to a node could not be opened. The message is printed after a task's name.</summary>
 internal sealed class NodeStreamException(string message) : Exception(message)
 {
     public NodeStreamException(InviteOutcome outcome)

@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Tells an agent to connect to the manager that waits for a stream. May arrive more than once. Only for agents with
-/// <see cref="AgentHello.SupportsStreams"/>.
+/// Requests that an agent connect to the manager that waits for a stream. May arrive more than once. Only for agents
+/// with <see cref="AgentHello.SupportsStreams"/>.
 /// </summary>
 [MessagePackObject]
 public sealed record StreamInvitation : ManagerMessage
@@ -15,7 +15,7 @@ public sealed record StreamInvitation : ManagerMessage
     [Key(1)] public string Manager { get; init; } = "";
 }
 
-/// <summary>Asks the leader, which holds the agents' sessions, to deliver an invitation.</summary>
+/// <summary>Requests that the leader, which holds the agents' sessions, deliver an invitation.</summary>
 [MessagePackObject]
 public sealed record InviteRequest
 {

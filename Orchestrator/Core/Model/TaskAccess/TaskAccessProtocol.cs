@@ -15,10 +15,10 @@ public sealed record ExecStreamRequest : StreamRequest
     /// <summary><c>NAME=value</c>, in addition to the task's variables.</summary>
     [Key(2)] public ImmutableArray<string> Env { get; init; } = [];
 
-    /// <summary>Empty: the task's.</summary>
+    /// <summary>Empty for the task's working directory.</summary>
     [Key(3)] public string WorkingDir { get; init; } = "";
 
-    /// <summary>Empty: the task's.</summary>
+    /// <summary>Empty for the task's user.</summary>
     [Key(4)] public string User { get; init; } = "";
 
     [Key(5)] public bool Stdin { get; init; }
@@ -47,7 +47,7 @@ public sealed record CopyStreamRequest : StreamRequest
     /// <summary>Download the target of <see cref="Path"/> if that is a symbolic link.</summary>
     [Key(3)] public bool FollowsLink { get; init; }
 
-    /// <summary>Of the uploaded file or directory; empty for an archive that the user supplies.</summary>
+    /// <summary>The name of the uploaded file or directory; empty for an archive that the user supplies.</summary>
     [Key(4)] public string SourceName { get; init; } = "";
 
     [Key(5)] public bool SourceIsDirectory { get; init; }

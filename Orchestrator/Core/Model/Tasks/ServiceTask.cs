@@ -31,7 +31,7 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>Number of the <see cref="ServiceRevision"/> whose template this task runs.</summary>
     [Key(4)] public ulong Revision { get; init; }
 
-    /// <summary>Where it runs; null until the scheduler has placed it.</summary>
+    /// <summary>Null until the scheduler has placed the task.</summary>
     [Key(5)] public NodeId? NodeId { get => NodeOf(_nodeId); init => _nodeId = value?.Value; }
 
     /// <summary>The desired state, written only by managers.</summary>
@@ -90,7 +90,7 @@ public sealed record ServiceTask : IStoreObject
         init => _rare = value == Run ? _rare : _rare with { Run = value };
     }
 
-    /// <summary>Only on a waiting task, and only while queues are enabled.</summary>
+    /// <summary>The node reserved for a pending task. Only set while queues are enabled.</summary>
     [Key(16)] public Nomination? Nomination
     {
         get => _rare.Nomination;
@@ -223,7 +223,7 @@ public sealed record RestartRecord
     /// <summary>The replacement is prepared at once but not started before this moment.</summary>
     [Key(1)] public DateTimeOffset NotBefore { get; init; }
 
-    /// <summary>The slot's consecutive restarts without a stable run; 0 for a moved or updated task.</summary>
+    /// <summary>The slot's consecutive restarts without a stable run. A move keeps the count.</summary>
     [Key(2)] public int Failures { get; init; }
 
     /// <summary>

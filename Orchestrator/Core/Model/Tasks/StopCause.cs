@@ -1,9 +1,9 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>Why a task stops. The managers' table of stop rules says what each cause waits for.</summary>
+/// <summary>Why a task stops. <c>StopRules</c> defines what each cause waits for.</summary>
 public enum StopCause
 {
-    /// <summary>Version 0.4 or earlier stored only a text, which names no cause that a decision needs.</summary>
+    /// <summary>Version 0.4 or earlier stored only a text, and it matches no cause that affects a decision.</summary>
     Unknown = 0,
 
     /// <summary>The task ended by itself, or failed a probe.</summary>
@@ -20,8 +20,7 @@ public enum StopCause
 
     Drain = 5,
 
-    /// <summary>The drain's deadline has passed, or the task is a job or a global task without protected data.
-    /// </summary>
+    /// <summary>The drain deadline has passed, or the task is a job or a global task without protected data.</summary>
     ForcedDrain = 6,
 
     Rebalancing = 7,

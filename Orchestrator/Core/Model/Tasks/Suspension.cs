@@ -3,8 +3,8 @@ using MessagePack;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// Stops a task's containers while a <see cref="VolumeHold"/> needs its volumes at rest. The task keeps its state, its
-/// resources and its containers, so its node can resume it without a manager.
+/// Stops a task's containers while a backup, restore or move has reserved its volumes (<see cref="VolumeHold"/>). The
+/// task keeps its state, its resources and its containers, so its node can resume it without a manager.
 /// </summary>
 [MessagePackObject]
 public sealed record Suspension
@@ -21,7 +21,7 @@ public sealed record Suspension
     /// <summary>The node resumes the task this long after <see cref="SuspensionStatus.Since"/>.</summary>
     [Key(3)] public TimeSpan Limit { get; init; }
 
-    /// <summary>The <see cref="Volume.EngineName"/> of each held copy on the task's node.</summary>
+    /// <summary>The <see cref="Volume.EngineName"/> of each reserved volume on the task's node.</summary>
     [Key(4)] public ImmutableArray<string> Volumes { get; init; } = [];
 
     /// <returns>null if the node has not begun this suspension</returns>

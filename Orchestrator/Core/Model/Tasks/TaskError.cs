@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The facts behind <see cref="TaskStatus.Error"/>. Decisions read these, never the text.</summary>
+/// <summary>The machine-readable form of <see cref="TaskStatus.Error"/>. Code never parses the text.</summary>
 [MessagePackObject]
 public sealed record TaskError
 {
@@ -27,8 +27,7 @@ public enum TaskErrorKind
 {
     Other = 0,
 
-    /// <summary>A readiness probe fails, the task does not listen, or a sidecar is restarted. Not a normal start.
-    /// </summary>
+    /// <summary>A readiness probe fails, the task does not listen, or a sidecar restarts. Not a normal start.</summary>
     NotReady = 1,
 
     /// <summary>The main container has exited, and waits for its restart in place.</summary>
@@ -41,7 +40,7 @@ public enum TaskErrorKind
     EngineEvent = 4,
 }
 
-/// <summary>Who keeps a ready task in the starting state for its <see cref="Assignment.Trial"/>.</summary>
+/// <summary>The component that keeps a ready task in Starting for its <see cref="Assignment.Trial"/>.</summary>
 public enum TrialHolder
 {
     None = 0,

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>How a running task is probed.</summary>
-public enum ProbeWay
+public enum ProbeKind
 {
     /// <summary>A shell command inside the task; exit code 0 is a success.</summary>
     Command = 0,
@@ -24,9 +24,9 @@ public enum ProbeWay
 /// the shell command, a URL with the host <c>localhost</c>, a port, a JSON array, or <c>PORT[/SERVICE]</c>
 /// </param>
 /// <param name="Times">has all timing fields set, and no test</param>
-public sealed record TaskProbe(ProbeWay Way, string Target, HealthCheck Times)
+public sealed record TaskProbe(ProbeKind Way, string Target, HealthCheck Times)
 {
-    /// <summary>Of an HTTP probe, each as <c>Name: value</c>.</summary>
+    /// <summary>The headers of an HTTP probe, each as <c>Name: value</c>.</summary>
     public ImmutableArray<string> Headers { get; init; } = [];
 
     public bool FollowsRedirects { get; init; }

@@ -1,9 +1,9 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// The life of a task, in order. Observed state only grows; the desired state uses <see cref="Ready"/>,
+/// A task's lifecycle states, in order. The observed state only increases. The desired state uses <see cref="Ready"/>,
 /// <see cref="Running"/>, <see cref="Complete"/>, <see cref="Shutdown"/> and <see cref="Remove"/>.
-/// The numbers are those of swarm mode and are on disk.
+/// The numbers match Swarm mode's, and are stored on disk.
 /// </summary>
 public enum TaskState
 {
@@ -25,13 +25,13 @@ public enum TaskState
 
 public static class TaskStates
 {
-    /// <summary>The task has ended (or never will run): nothing more happens to it but removal.</summary>
+    /// <summary>The task has ended, or will never run. It can only be removed.</summary>
     public static bool IsTerminal(this TaskState state) => state > TaskState.Running;
 
     /// <summary>The task uses resources of its node.</summary>
     public static bool HoldsResources(this TaskState state) => state is >= TaskState.Assigned and <= TaskState.Running;
 
-    /// <summary>The word the API and the tables use.</summary>
+    /// <summary>The state's name in the API and in tables.</summary>
     public static string Word(this TaskState state) => state switch
     {
         TaskState.New => "new",

@@ -16,10 +16,10 @@ public sealed record TaskStatus
     /// <summary>When the state was observed, by the clock of the observer.</summary>
     [Key(1)] public DateTimeOffset Timestamp { get => new(_ticks, TimeSpan.Zero); init => _ticks = value.UtcTicks; }
 
-    /// <summary>What is going on, in words.</summary>
+    /// <summary>A human-readable description of the state.</summary>
     [Key(2)] public string Message { get; init; } = "";
 
-    /// <summary>Why it is stuck or failed; empty when all is well.</summary>
+    /// <summary>Why the task is stuck or has failed; otherwise empty.</summary>
     [Key(3)] public string Error
     {
         get => _rare.Error;
@@ -28,14 +28,14 @@ public sealed record TaskStatus
 
     [Key(4)] public ContainerStatus? Container { get; init; }
 
-    /// <summary>Host-mode ports with the numbers that are really bound.</summary>
+    /// <summary>Host-mode ports with the numbers that are actually bound.</summary>
     [Key(5)] public ImmutableArray<PortConfig> Ports
     {
         get => _rare.Ports;
         init => _rare = IsSame(value, Ports) ? _rare : _rare with { Ports = value };
     }
 
-    /// <summary>What its users should know though it is well: which image it got. Empty for nothing.</summary>
+    /// <summary>Information for users that is not an error, such as which image the task got; may be empty.</summary>
     [Key(6)] public string Notice
     {
         get => _rare.Notice;
@@ -117,9 +117,7 @@ public sealed record TaskStatus
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
     public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
 
-    /// <summary>
-    /// Others may send it connections. One that runs with an error is not ready, or about to be stopped.
-    /// </summary>
+    /// <summary>The task may receive connections. A running task with an error is unready or about to stop.</summary>
     public bool Serves => State == TaskState.Running && Error.Length == 0;
 
     /// <summary>Replaces the error together with its details.</summary>
@@ -132,8 +130,8 @@ public sealed record TaskStatus
         : ReleasedTexts.CannotMount(this, path);
 
     /// <summary>Arrays compare by reference, and there are several empty instances.</summary>
-    private static bool IsSame<T>(ImmutableArray<T> one, ImmutableArray<T> other) =>
-        one == other || (one.IsDefaultOrEmpty && other.IsDefaultOrEmpty);
+    private static bool IsSame<T>(ImmutableArray<T> first, ImmutableArray<T> other) =>
+        first == other || (first.IsDefaultOrEmpty && other.IsDefaultOrEmpty);
 
     private sealed record RareFields(
         string Error, ImmutableArray<PortConfig> Ports, string Notice, DetectedPorts? Detected,
@@ -145,11 +143,11 @@ public sealed record TaskStatus
     }
 }
 
-/// <summary>The runtime's side of a task.</summary>
+/// <summary>The runtime's status of a task's main container.</summary>
 [MessagePackObject]
 public sealed record ContainerStatus
 {
-    /// <summary>Of a process that SIGKILL has ended.</summary>
+    /// <summary>The exit code of a process that SIGKILL has ended.</summary>
     public const int KilledExitCode = 128 + 9;
 
     /// <summary>Docker: 64 hex characters. Processes: the task id.</summary>

@@ -14,7 +14,7 @@ public static class RequestSums
     public static RequestCounters Plus(this RequestCounters counters, RequestCounters? other) =>
         other is null ? counters : Combine(counters, other, 1);
 
-    /// <summary>The increase since an earlier reading. A row that has decreased was reset.</summary>
+    /// <summary>The increase since an earlier reading. Counters that have decreased were reset.</summary>
     public static RequestCounters Since(this RequestCounters counters, RequestCounters? earlier) =>
         earlier is null || counters.Total() < earlier.Total() ? counters : Combine(counters, earlier, -1);
 

@@ -35,7 +35,7 @@ public sealed record NodeTraffic
 [MessagePackObject]
 public sealed record AccessLogStreamRequest : StreamRequest
 {
-    /// <summary>The stored name.</summary>
+    /// <summary>The namespace's name as stored.</summary>
     [Key(0)] public string Namespace { get; init; } = "";
 
     /// <summary>Empty for all services of the namespace.</summary>
@@ -69,7 +69,7 @@ public sealed record AccessLogBatch
     [Key(2)] public string Gap { get; init; } = "";
 }
 
-/// <summary>A line of the <see cref="AccessLogFiles"/>. Method, host and path are a client's text.</summary>
+/// <summary>A line of the <see cref="AccessLogFiles"/>. Method, host and path are untrusted client input.</summary>
 [MessagePackObject]
 public sealed record AccessLogEntry
 {

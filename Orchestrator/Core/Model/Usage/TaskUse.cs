@@ -32,11 +32,11 @@ public sealed record ContainerStats(
     /// <summary>Bytes received and sent; null if the task has no network of its own.</summary>
     [Key(5)] public ByteCounts? Network { get; init; }
 
-    /// <summary>The parts of a pod's sum; empty for a single container.</summary>
+    /// <summary>The usage of each container of a pod; empty for a single container.</summary>
     [Key(6)] public ImmutableArray<ContainerShare> Containers { get; init; } = [];
 }
 
-/// <summary>What one container of a pod uses. Their network is shared.</summary>
+/// <summary>The usage of one container of a pod. Network usage is counted only for the whole pod.</summary>
 [MessagePackObject]
 public sealed record ContainerShare
 {

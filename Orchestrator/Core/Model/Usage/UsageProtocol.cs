@@ -2,7 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>What a task, a service or a node uses. Rates are averages since the previous sample.</summary>
+/// <summary>The usage of a task, a service or a node. Rates are averages since the previous sample.</summary>
 /// <param name="Cpu">in cores</param>
 /// <param name="Memory">in bytes, without reclaimable file cache</param>
 /// <param name="NetworkIn">in bytes per second</param>
@@ -17,17 +17,17 @@ public readonly record struct UsageRates(
     public static UsageRates Zero => default;
 }
 
-/// <summary>Sent only to a leader that asks for it with <see cref="SessionSettings.UsagePeriod"/>.</summary>
+/// <summary>Sent only to a leader that requests it with <see cref="SessionSettings.UsagePeriod"/>.</summary>
 [MessagePackObject]
 public sealed record UsageReport : AgentMessage
 {
-    /// <summary>For tasks and for services. A full report fits in <see cref="FrameLimits.FromAgent"/>.</summary>
+    /// <summary>Limits task rows and service rows. A full report fits in <see cref="FrameLimits.FromAgent"/>.</summary>
     public const int MaxRows = 10_000;
 
     /// <summary>The whole host, with processes that are not tasks; null if it could not be read.</summary>
     [Key(0)] public UsageRates? Host { get; init; }
 
-    /// <summary>Running tasks that could be read twice.</summary>
+    /// <summary>The running tasks with two samples, which a rate requires.</summary>
     [Key(1)] public ImmutableArray<TaskSample> Tasks { get; init; } = [];
 
     /// <summary>The services that this node's proxies served. An absent service had no requests here.</summary>
@@ -40,7 +40,7 @@ public sealed record UsageReport : AgentMessage
     [Key(4)] public long MemoryShortage { get; init; }
 }
 
-/// <summary>A value, so that the leader retains one array for each node instead of objects for each task.</summary>
+/// <summary>A struct, so that the leader retains one array for each node instead of objects for each task.</summary>
 [MessagePackObject]
 public readonly record struct TaskSample
 {

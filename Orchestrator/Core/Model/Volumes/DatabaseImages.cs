@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>Guesses from an image's name whether its files allow only one writer. A match only adds care.</summary>
+/// <summary>Guesses from an image's name whether its files allow only one writer. A match adds safeguards.</summary>
 public static class DatabaseImages
 {
     public static bool IsPostgres(ContainerSpec container) =>

@@ -10,8 +10,8 @@ public static class ImageVolumes
 
     public const string Risk = "its data is lost whenever a task is replaced, and is in no backup";
 
-    /// <param name="declared">by the container's image</param>
-    /// <returns>sorted, and safe to print</returns>
+    /// <param name="declared">the <c>VOLUME</c> paths of the container's image</param>
+    /// <returns>the paths without a mount, sorted and safe to print</returns>
     public static IEnumerable<string> Uncovered(ContainerSpec container, IEnumerable<string> declared) => declared
         .Select(Normalize).Except(container.Mounts.Select(mount => Normalize(mount.Target)))
         .Where(path => !path.Any(char.IsControl)).Order(StringComparer.Ordinal).Take(MaxPaths);

@@ -4,7 +4,7 @@ namespace Orchestrator.Core.Model;
 
 internal static class MountPaths
 {
-    /// <returns>normalized; null unless it is a bind mount, or a volume that binds a directory</returns>
+    /// <returns>the normalized path of a bind mount, or of a volume that binds a directory; otherwise null</returns>
     public static string? HostPathOf(Mount mount)
     {
         var path = mount.Type == MountType.Bind ? mount.Source : VolumeDrivers.BoundPath(mount.Volume?.Driver);

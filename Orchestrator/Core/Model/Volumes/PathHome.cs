@@ -5,7 +5,8 @@ using Orchestrator.Core.Serialization;
 namespace Orchestrator.Core.Model;
 
 /// <summary>
-/// The node that has the project paths of a service. It is not part of the spec, so no update or rollback changes it.
+/// A service's "home": the node that has its <c>ProjectPath</c> files, and to which its tasks are pinned. The home is
+/// not part of the spec, so no update or rollback changes it.
 /// </summary>
 [MessagePackObject]
 public sealed record PathHome
@@ -16,7 +17,7 @@ public sealed record PathHome
     [Key(1)] public string Hostname { get; init; } = "";
 
     /// <summary>
-    /// Newest first; earlier ones stay for rollbacks. Empty for a service that only has to start beside a bound one.
+    /// Newest first; older paths are kept for rollbacks. Empty if the service only has to start beside a pinned one.
     /// </summary>
     [Key(2)] public ImmutableArray<ProjectPath> Paths { get; init; } = [];
 

@@ -7,7 +7,7 @@ public static class Uploads
 {
     public const string Feature = "uploaded project files";
 
-    /// <summary>Both were released together.</summary>
+    /// <summary>Uploads have no ability of their own, because they were released together with this one.</summary>
     public const AgentAbilities Ability = AgentAbilities.DataSafety;
 
     public static bool IsUpload(this FileReference secret) =>

@@ -26,10 +26,10 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>Name in the engine: <see cref="Name"/>, with a suffix if a stale copy there has that name.</summary>
     [Key(5)] public required string EngineName { get; init; }
 
-    /// <summary>Slots whose data is here, as <c>db.1</c>. By service name, so that they outlive the service.</summary>
+    /// <summary>Slots whose data is here, such as <c>db.1</c>. Names, not IDs, so they outlive the service.</summary>
     [Key(6)] public ImmutableArray<string> Slots { get; init; } = [];
 
-    /// <summary>One of several independent copies. Otherwise every task that mounts the name comes here.</summary>
+    /// <summary>One of several independent copies. Otherwise every task that mounts the name runs here.</summary>
     [Key(7)] public bool IsPerNode { get; init; }
 
     /// <summary>Replaced by a reset or a failover. The data is kept until the volume is removed.</summary>
@@ -47,6 +47,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The last failover to this copy, or why its removal failed. Each new text becomes an event.</summary>
     [Key(12)] public string Warning { get; init; } = "";
 
+    /// <summary>The reservation of this copy by an operation such as a move; null if there is none.</summary>
     [Key(13)] public VolumeHold? Hold { get; init; }
 
     /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>
@@ -109,10 +110,10 @@ public sealed record VolumeInventory
     /// <summary>Removals that the node has completed or given up.</summary>
     [Key(1)] public ImmutableArray<VolumeRemovalResult> Removals { get; init; } = [];
 
-    /// <summary>It is from a restored cluster backup. The node's next report replaces it.</summary>
+    /// <summary>The inventory is from a restored cluster backup. The node's next report replaces it.</summary>
     [Key(2)] public bool IsFromBackup { get; init; }
 
-    /// <summary>The nodes that this host was before it joined again or restored a backup. It has their files.</summary>
+    /// <summary>This host's node IDs before it rejoined or restored a backup. It has those nodes' files.</summary>
     [Key(3)] public ImmutableArray<string> FormerNodeIds { get; init; } = [];
 
     public EngineVolume? Find(string name) => Volumes.FirstOrDefault(volume => volume.Name == name);
@@ -143,7 +144,7 @@ public sealed record EngineVolume
     /// <inheritdoc cref="VolumeDrivers.Fingerprint"/>
     [Key(3)] public uint Fingerprint { get; init; }
 
-    /// <summary>In the state, only an identity that is authentic and was ahead of the copy's row.</summary>
+    /// <summary>Stored by managers only if it is authentic and was newer than the copy's row.</summary>
     [Key(4)] public VolumeIdentity? Identity { get; init; }
 
     /// <summary>The <see cref="Volume.Name"/> that it is a copy of: its name without the suffix of its id.</summary>

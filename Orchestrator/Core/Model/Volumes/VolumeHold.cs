@@ -2,7 +2,9 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Reserves a copy of a volume for one operation. Reset, removal and other operations are refused.</summary>
+/// <summary>
+/// A hold reserves a copy of a volume for one operation. Reset, removal and other operations are refused.
+/// </summary>
 [MessagePackObject]
 public sealed record VolumeHold
 {
@@ -15,7 +17,7 @@ public sealed record VolumeHold
     /// <summary>Completes "volume data is …", for example <c>being moved to node host2</c>.</summary>
     [Key(2)] public required string Reason { get; init; }
 
-    /// <summary>The tasks that mount the copy were told to stop, and no other one is placed on it.</summary>
+    /// <summary>The tasks that mount the copy were requested to stop, and no new task is placed on it.</summary>
     [Key(3)] public bool StopsTasks { get; init; }
 
     /// <summary>The longest <see cref="Suspension"/> of those tasks; null for as long as a leader renews it.</summary>

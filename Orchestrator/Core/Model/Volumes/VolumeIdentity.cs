@@ -83,7 +83,7 @@ public sealed record VolumeSuccessor
     };
 }
 
-/// <summary>Tells a node to store an identity, as soon as the volume exists.</summary>
+/// <summary>Instructs a node to store an identity as soon as the volume exists.</summary>
 [MessagePackObject]
 public sealed record VolumeIdentityUpdate
 {

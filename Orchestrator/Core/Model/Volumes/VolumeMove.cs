@@ -2,8 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The move of volumes that belong together from one node to another. The row stays a day after its end.
-/// </summary>
+/// <summary>A move of related volumes from one node to another. The row is kept for a day after it ends.</summary>
 [MessagePackObject]
 public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 {
@@ -11,7 +10,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
 
     [Key(1)] public ObjectMeta Meta { get; init; } = new();
 
-    /// <summary>As <see cref="Volume.Name"/>; at least one, all of one namespace.</summary>
+    /// <summary>The <see cref="Volume.Name"/> of each volume: at least one, all in the same namespace.</summary>
     [Key(2)] public ImmutableArray<string> Volumes { get; init; } = [];
 
     [Key(3)] public NodeId Source { get; init; } = new("");
@@ -30,21 +29,21 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
     /// <summary>Why the move waits, was interrupted or failed.</summary>
     [Key(9)] public string Message { get; init; } = "";
 
-    /// <summary>Transfers that were started.</summary>
+    /// <summary>The number of transfers that were started.</summary>
     [Key(10)] public int Attempts { get; init; }
 
     /// <summary>How often the tasks were stopped.</summary>
     [Key(11)] public int Stops { get; init; }
 
-    /// <summary>From 1 in each attempt. The first pass copies everything, and later ones the changes.</summary>
+    /// <summary>Starts at 1 in each attempt. The first pass copies everything, and later ones the changes.</summary>
     [Key(12)] public int Pass { get; init; }
 
-    /// <summary>Read in this pass.</summary>
+    /// <summary>The bytes read in this pass.</summary>
     [Key(13)] public long Bytes { get; init; }
 
     [Key(14)] public long TotalBytes { get; init; }
 
-    /// <summary>When the tasks were last told to stop.</summary>
+    /// <summary>When the tasks were last requested to stop.</summary>
     [Key(15)] public DateTimeOffset? StoppedAt { get; init; }
 
     [Key(16)] public bool IsCancelRequested { get; init; }
@@ -53,7 +52,7 @@ public sealed record VolumeMove : IStoreObject, INamespaced, IVolumeOperation
     /// that request are over.</summary>
     [Key(17)] public string Drain { get; init; } = "";
 
-    /// <summary>It failed because of its target, so a drain tries another node.</summary>
+    /// <summary>The move failed because of its target node, so a drain tries another node.</summary>
     [Key(18)] public bool IsTargetFault { get; init; }
 
     public string Key => Id;

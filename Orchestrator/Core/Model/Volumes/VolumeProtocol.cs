@@ -12,7 +12,7 @@ public sealed record VolumeReference
 
     [Key(1)] public required string EngineName { get; init; }
 
-    /// <summary>The id that its label must have; empty if any volume of that name is the right one.</summary>
+    /// <summary>The ID that the volume's label must have; empty if the name alone identifies the volume.</summary>
     [Key(2)] public string Id { get; init; } = "";
 
     /// <inheritdoc cref="Volume.Generation"/>
@@ -27,11 +27,11 @@ public sealed record VolumeReference
     public bool Matches(EngineVolume? found) =>
         found is not null && (Id.Length == 0 || found.Id == Id) && !IsSuperseded(found);
 
-    /// <summary>Another copy replaced it later than the managers know: their state was restored.</summary>
+    /// <summary>The copy was replaced, which the managers do not know because their state was restored.</summary>
     public bool IsSuperseded(EngineVolume? found) =>
         found?.Identity is { IsStale: true } identity && identity.Generation > Generation;
 
-    /// <summary>It became the current copy later than the managers know, so it must not be deleted.</summary>
+    /// <summary>The copy became current in a later generation than the managers know. It must not be deleted.</summary>
     public bool HasBecomeCurrent(EngineVolume? found) =>
         found?.Identity is { IsStale: false } identity && identity.Generation > Generation;
 

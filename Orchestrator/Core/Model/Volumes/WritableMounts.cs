@@ -8,12 +8,12 @@ public static class WritableMounts
         .Where(mount => mount is { Type: MountType.Volume or MountType.Bind, ReadOnly: false, Source.Length: > 0 }
             && !mount.IsScratch());
 
-    /// <summary>Of all containers of the task.</summary>
+    /// <summary>The writable mounts of all containers of the task.</summary>
     public static IEnumerable<Mount> Of(TaskTemplate template) =>
         template.Pod is null ? Of(template.Container) : template.AllContainers().SelectMany(Of);
 
-    /// <summary>Whether a task must not run beside its predecessor. A database never does.</summary>
-    /// <param name="order">as the service asked for it; null when it did not</param>
+    /// <summary>Whether a task must not run beside its predecessor. For a database, the order is ignored.</summary>
+    /// <param name="order">the update order that the service specifies, or null</param>
     public static bool NeedSingleWriter(TaskTemplate template, UpdateOrder? order) =>
         template.HasMounts() && (order != UpdateOrder.StartFirst || DatabaseImages.IsDatabase(template.Container))
         && Of(template).Any();

@@ -89,7 +89,7 @@ public sealed record HookProgress
     /// <summary>All events up to this cursor are processed, except those deferred in <see cref="Aside"/>.</summary>
     [Key(0)] public EventPlace Done { get; init; } = EventPlace.Beginning;
 
-    /// <summary>The next delivery, if an attempt has failed.</summary>
+    /// <summary>The delivery that blocks the queue because an attempt has failed; otherwise null.</summary>
     [Key(1)] public HookDelivery? Stuck { get; init; }
 
     /// <summary>
@@ -111,7 +111,7 @@ public sealed record HookDelivery
 {
     [Key(0)] public EventPlace Place { get; init; } = EventPlace.Beginning;
 
-    /// <summary><c>task.failed</c></summary>
+    /// <summary>The event type, such as <c>task.failed</c>.</summary>
     [Key(1)] public string Event { get; init; } = "";
 
     /// <summary>The ID of the event's object.</summary>

@@ -8,7 +8,7 @@ internal sealed class ArchivePacker
 {
     private readonly string _path;
     private readonly bool _followsLink;
-    private readonly FileFacts _root;
+    private readonly FileStat _root;
     private readonly Dictionary<(ulong, ulong), string> _firstNames = [];
 
     /// <param name="followsLink">applies to the path itself, never to links below it</param>
@@ -24,7 +24,7 @@ internal sealed class ArchivePacker
 
     public bool IsDirectory => _root.Kind == PathKind.Directory;
 
-    /// <summary>Otherwise every entry belongs to root.</summary>
+    /// <summary>If false, every entry belongs to root.</summary>
     public bool KeepsOwners { get; init; }
 
     /// <summary>Writes the end-of-archive marker only on success.</summary>
@@ -36,16 +36,16 @@ internal sealed class ArchivePacker
         var pending = new Stack<(string Path, string Name)>([(_path, rootName)]);
         for (var isRoot = true; pending.TryPop(out var next); isRoot = false)
         {
-            var facts = isRoot ? _root : PortableFiles.Stat(next.Path, followsLink: false);
-            if (facts is null && next.Name.Contains('\uFFFD', StringComparison.Ordinal))
+            var stat = isRoot ? _root : PortableFiles.Stat(next.Path, followsLink: false);
+            if (stat is null && next.Name.Contains('\uFFFD', StringComparison.Ordinal))
                 throw new IOException($"cannot read {next.Path}: its name is not valid UTF-8");
-            if (facts is null or { Kind: PathKind.Special })
+            if (stat is null or { Kind: PathKind.Special })
             {
-                warn($"skipped {next.Path}: {(facts is null ? "it was deleted" : "it is not a regular file")}\n");
+                warn($"skipped {next.Path}: {(stat is null ? "it was deleted" : "it is not a regular file")}\n");
                 continue;
             }
-            WriteEntry(writer, next.Path, next.Name, facts, isRoot && _followsLink);
-            if (facts.Kind != PathKind.Directory)
+            WriteEntry(writer, next.Path, next.Name, stat, isRoot && _followsLink);
+            if (stat.Kind != PathKind.Directory)
                 continue;
             var children = Directory.EnumerateFileSystemEntries(next.Path).Select(path => Path.GetFileName(path));
             foreach (var child in children.OrderDescending(StringComparer.Ordinal))
@@ -54,9 +54,9 @@ internal sealed class ArchivePacker
         writer.Dispose();
     }
 
-    private void WriteEntry(TarWriter writer, string path, string name, FileFacts facts, bool followsLink)
+    private void WriteEntry(TarWriter writer, string path, string name, FileStat stat, bool followsLink)
     {
-        var entry = facts switch
+        var entry = stat switch
         {
             { Kind: PathKind.Directory } => new GnuTarEntry(TarEntryType.Directory, name + "/"),
             { Kind: PathKind.Link } => new GnuTarEntry(TarEntryType.SymbolicLink, name)
@@ -67,9 +67,9 @@ internal sealed class ArchivePacker
                 new GnuTarEntry(TarEntryType.HardLink, name) { LinkName = _firstNames[inode] },
             _ => new GnuTarEntry(TarEntryType.RegularFile, name),
         };
-        (entry.Mode, entry.ModificationTime) = (facts.Mode, facts.Modified);
+        (entry.Mode, entry.ModificationTime) = (stat.Mode, stat.Modified);
         if (KeepsOwners)
-            (entry.Uid, entry.Gid) = (facts.User, facts.Group);
+            (entry.Uid, entry.Gid) = (stat.User, stat.Group);
         using var content = entry.EntryType == TarEntryType.RegularFile ? new Content(path, followsLink) : null;
         if (content is not null)
             entry.DataStream = content;
@@ -98,10 +98,10 @@ internal sealed class ArchivePacker
 
         public override int Read(Span<byte> buffer)
         {
-            var wanted = (int)Math.Min(buffer.Length, Length - Position);
-            var count = wanted == 0 ? 0 : _file.Read(buffer[..wanted]);
+            var requested = (int)Math.Min(buffer.Length, Length - Position);
+            var count = requested == 0 ? 0 : _file.Read(buffer[..requested]);
             Position += count;
-            return count > 0 || wanted == 0 ? count : throw new IOException($"{_path} shrank during the copy");
+            return count > 0 || requested == 0 ? count : throw new IOException($"{_path} shrank during the copy");
         }
 
         public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();

@@ -13,9 +13,9 @@ internal enum PathKind
     Special,
 }
 
-/// <summary>Where a copy puts its source, by the rules of <c>docker cp</c>.</summary>
-/// <param name="Directory">exists, unless the copy is to fail</param>
-/// <param name="Name">of the source's copy in that directory, or <see cref="Contents"/></param>
+/// <summary>The destination of a copy, by the rules of <c>docker cp</c>.</summary>
+/// <param name="Directory">the destination directory; the copy fails if it does not exist</param>
+/// <param name="Name">the name of the copy in that directory, or <see cref="Contents"/></param>
 internal sealed record CopyPlan(string Directory, string Name)
 {
     /// <summary>As a source's name: the entries of the directory are copied, not the directory itself.</summary>
@@ -27,7 +27,7 @@ internal sealed record CopyPlan(string Directory, string Name)
 
     /// <param name="source">the result of <see cref="NameOf"/></param>
     /// <param name="destination">an absolute path, with the trailing slash that the user typed</param>
-    /// <param name="found">what the destination is, after following links</param>
+    /// <param name="found">the destination's file type, after following links</param>
     /// <exception cref="TaskAccessException">the source does not fit the destination</exception>
     public static CopyPlan For(string source, bool isDirectory, string destination, PathKind found)
     {

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-/// <summary>The values are stored.</summary>
+/// <summary>The numeric values are persisted and must not change.</summary>
 internal enum BundleKind : byte
 {
     Folder = 1,
@@ -12,7 +12,7 @@ internal enum BundleKind : byte
 }
 
 /// <param name="Name">relative to the root, whose name is empty</param>
-/// <param name="Content">of a link: its target</param>
+/// <param name="Content">a file's bytes, or a link's target</param>
 internal sealed record BundleEntry(string Name, BundleKind Kind, UnixFileMode Mode, byte[] Content)
 {
     public string Parent => Name[..Math.Max(Name.LastIndexOf('/'), 0)];
@@ -26,7 +26,7 @@ internal static class FileBundle
 {
     public const int MaxEntries = 2000;
 
-    /// <summary>Of all contents, uncompressed. Each task holds its read-only files in memory.</summary>
+    /// <summary>The maximum uncompressed size of a bundle. Each task holds its read-only files in memory.</summary>
     public const int MaxBytes = 8 * 1024 * 1024;
 
     public const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
@@ -63,11 +63,11 @@ internal static class FileBundle
             throw new InvalidDataException("the data is not a file bundle");
         var entries = new List<BundleEntry>();
         var kinds = new Dictionary<string, BundleKind>(StringComparer.Ordinal);
-        for (var left = MaxBytes; entries.Count < count; left -= entries[^1].Content.Length)
+        for (var remaining = MaxBytes; entries.Count < count; remaining -= entries[^1].Content.Length)
         {
             var entry = new BundleEntry(
                 Encoding.UTF8.GetString(ReadBytes(reader, MaxNameBytes)), (BundleKind)reader.ReadByte(),
-                (UnixFileMode)reader.ReadUInt16() & Permissions, ReadBytes(reader, left));
+                (UnixFileMode)reader.ReadUInt16() & Permissions, ReadBytes(reader, remaining));
             var isValid = entries.Count == 0
                 ? entry is { Name: "", Kind: BundleKind.Folder or BundleKind.Regular }
                 : IsRelative(entry.Name) && kinds.GetValueOrDefault(entry.Parent) == BundleKind.Folder;

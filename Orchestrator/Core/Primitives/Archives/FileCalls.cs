@@ -5,8 +5,8 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-/// <summary>What <c>statx</c> reports of a file.</summary>
-internal sealed record FileFacts(PathKind Kind, UnixFileMode Mode, int User, int Group, DateTimeOffset Modified)
+/// <summary>A file's metadata from <c>statx</c>.</summary>
+internal sealed record FileStat(PathKind Kind, UnixFileMode Mode, int User, int Group, DateTimeOffset Modified)
 {
     /// <summary>Device and inode; null unless the file has several hard links.</summary>
     public (ulong Device, ulong Inode)? SharedInode { get; init; }
@@ -19,7 +19,7 @@ internal static class FileCalls
     private const int CreateNew = LibC.O_WRONLY | LibC.O_CREAT | LibC.O_EXCL;
 
     /// <returns>null when there is no such file</returns>
-    public static FileFacts? Stat(string path, bool followsLink)
+    public static FileStat? Stat(string path, bool followsLink)
     {
         var flags = followsLink ? 0 : LibC.AT_SYMLINK_NOFOLLOW;
         if (LibC.statx(LibC.AT_FDCWD, path, flags, LibC.STATX_BASIC_STATS, out var status) < 0)
@@ -41,8 +41,8 @@ internal static class FileCalls
     }
 
     /// <inheritdoc cref="Stat(string, bool)"/>
-    public static FileFacts? Stat(SafeFileHandle parent, string name) =>
-        Stat($"/proc/self/fd/{Number(parent)}/{name}", followsLink: false);
+    public static FileStat? Stat(SafeFileHandle parent, string name) =>
+        Stat($"/proc/self/fd/{DescriptorOf(parent)}/{name}", followsLink: false);
 
     /// <summary>Follows links, because a user has named this directory. Needs no permission to list it.</summary>
     public static SafeFileHandle OpenRoot(string path) =>
@@ -53,49 +53,48 @@ internal static class FileCalls
 
     /// <returns>null on failure, as for the other methods that open a file</returns>
     public static SafeFileHandle? OpenDirectory(SafeFileHandle parent, string name) =>
-        Open(Number(parent), name, LibC.O_DIRECTORY | LibC.O_NOFOLLOW, 0);
+        Open(DescriptorOf(parent), name, LibC.O_DIRECTORY | LibC.O_NOFOLLOW, 0);
 
     /// <summary>Does not wait if the file has been replaced by a named pipe.</summary>
     public static SafeFileHandle? OpenFile(string path, bool followsLink) =>
         Open(LibC.AT_FDCWD, path, LibC.O_NONBLOCK | (followsLink ? 0 : LibC.O_NOFOLLOW), 0);
 
-    /// <summary>A handle that only names a regular file. A device in its place is refused without being opened.
-    /// </summary>
+    /// <summary>Opens a regular file with <c>O_PATH</c>. A device at that path is refused, never opened.</summary>
     public static SafeFileHandle? OpenFilePath(SafeFileHandle parent, string name)
     {
-        var handle = Open(Number(parent), name, LibC.O_PATH | LibC.O_NOFOLLOW, 0);
-        if (handle is null || Stat($"/proc/self/fd/{Number(handle)}", followsLink: true)?.Kind == PathKind.File)
+        var handle = Open(DescriptorOf(parent), name, LibC.O_PATH | LibC.O_NOFOLLOW, 0);
+        if (handle is null || Stat($"/proc/self/fd/{DescriptorOf(handle)}", followsLink: true)?.Kind == PathKind.File)
             return handle;
         handle.Dispose();
         return null;
     }
 
     public static SafeFileHandle? CreateFile(SafeFileHandle parent, string name) =>
-        Open(Number(parent), name, CreateNew, (uint)(UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        Open(DescriptorOf(parent), name, CreateNew, (uint)(UnixFileMode.UserRead | UnixFileMode.UserWrite));
 
     public static bool CreateDirectory(SafeFileHandle parent, string name, UnixFileMode mode) =>
-        LibC.mkdirat(Number(parent), LibC.CString(name), (uint)mode) == 0;
+        LibC.mkdirat(DescriptorOf(parent), LibC.CString(name), (uint)mode) == 0;
 
     public static bool CreateSymbolicLink(SafeFileHandle parent, string name, string target) =>
-        LibC.symlinkat(LibC.CString(target), Number(parent), LibC.CString(name)) == 0;
+        LibC.symlinkat(LibC.CString(target), DescriptorOf(parent), LibC.CString(name)) == 0;
 
     public static bool CreateHardLink(SafeFileHandle parent, string name, SafeFileHandle source, string original) =>
-        LibC.linkat(Number(source), LibC.CString(original), Number(parent), LibC.CString(name), 0) == 0;
+        LibC.linkat(DescriptorOf(source), LibC.CString(original), DescriptorOf(parent), LibC.CString(name), 0) == 0;
 
     public static bool Rename(SafeFileHandle parent, string from, string to) =>
-        LibC.renameat(Number(parent), from, Number(parent), to) == 0;
+        LibC.renameat(DescriptorOf(parent), from, DescriptorOf(parent), to) == 0;
 
     public static bool Delete(SafeFileHandle parent, string name) =>
-        LibC.unlinkat(Number(parent), LibC.CString(name), 0) == 0;
+        LibC.unlinkat(DescriptorOf(parent), LibC.CString(name), 0) == 0;
 
     public static bool ChangeOwner(SafeFileHandle parent, string name, int user, int group) =>
-        LibC.fchownat(Number(parent), name, (uint)user, (uint)group, LibC.AT_SYMLINK_NOFOLLOW) == 0;
+        LibC.fchownat(DescriptorOf(parent), name, (uint)user, (uint)group, LibC.AT_SYMLINK_NOFOLLOW) == 0;
 
     /// <summary>Describes the failure of the last call on this thread.</summary>
     public static TaskAccessException Failure(string action, string path) =>
         new(TaskFailure.Failed, $"cannot {action} {path}: {Errno.Message}");
 
-    private static int Number(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
+    private static int DescriptorOf(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
 
     private static SafeFileHandle? Open(int parent, string name, int flags, uint mode) =>
         LibC.openat(parent, LibC.CString(name), flags | LibC.O_CLOEXEC, mode) is var descriptor and >= 0

@@ -4,9 +4,9 @@ using System.Text;
 namespace Orchestrator.Core.Primitives.Archives;
 
 /// <summary>
-/// Changes the owners in a GNU tar archive as it passes. A tar writer would buffer each file of such a stream.
+/// Rewrites the owners in a streamed GNU tar archive. A tar writer would buffer each file of such a stream.
 /// </summary>
-/// <param name="ownerOf">for the name of an entry; null leaves the entry as it is</param>
+/// <param name="ownerOf">returns the owner for an entry's name; null leaves the entry unchanged</param>
 internal sealed class OwnerFilter(Func<string, (uint User, uint Group)?> ownerOf)
 {
     private const int Block = 512;
@@ -39,7 +39,7 @@ internal sealed class OwnerFilter(Func<string, (uint User, uint Group)?> ownerOf
             var block = all.AsSpan(at, Block);
             if (_contentBlocks == 0)
             {
-                PassHeader(block);
+                RewriteHeader(block);
                 continue;
             }
             _contentBlocks--;
@@ -49,7 +49,7 @@ internal sealed class OwnerFilter(Func<string, (uint User, uint Group)?> ownerOf
         return all.AsMemory(0, length);
     }
 
-    private void PassHeader(Span<byte> header)
+    private void RewriteHeader(Span<byte> header)
     {
         _contentBlocks = (ReadNumber(header[Size]) + Block - 1) / Block;
         _isInLongName = header[TypeOffset] == LongName;

@@ -7,7 +7,7 @@ namespace Orchestrator.Core.Primitives.Archives;
 internal static class PortableFiles
 {
     /// <returns>null when there is no such file</returns>
-    public static FileFacts? Stat(string path, bool followsLink) =>
+    public static FileStat? Stat(string path, bool followsLink) =>
         OperatingSystem.IsLinux() ? FileCalls.Stat(path, followsLink) : ManagedStat(path, followsLink);
 
     public static SafeFileHandle OpenFile(string path, bool followsLink)
@@ -18,7 +18,7 @@ internal static class PortableFiles
     }
 
     /// <summary>.NET reports neither owners nor inodes, so every file belongs to root and has one name.</summary>
-    public static FileFacts? ManagedStat(string path, bool followsLink)
+    public static FileStat? ManagedStat(string path, bool followsLink)
     {
         var file = new FileInfo(path);
         if (followsLink && file.LinkTarget is not null)
@@ -41,7 +41,7 @@ internal static class PortableFiles
         return file.Length > 0 || IsRegular(file.FullName) ? PathKind.File : PathKind.Special;
     }
 
-    /// <summary>Only .NET's tar writer tells an empty file from a named pipe, which blocks when it is opened.</summary>
+    /// <summary>In .NET, only the tar writer distinguishes an empty file from a FIFO, which blocks on open.</summary>
     private static bool IsRegular(string path)
     {
         using var archive = new MemoryStream();

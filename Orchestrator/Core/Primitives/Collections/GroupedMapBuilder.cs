@@ -6,27 +6,27 @@ namespace Orchestrator.Core.Primitives.Collections;
 public sealed class GroupedMapBuilder<T>(SortedMap<SortedMap<T>> maps)
 {
     private SortedMap<SortedMap<T>> _maps = maps;
-    private Dictionary<string, SortedMapBuilder<T>>? _open;
+    private Dictionary<string, SortedMapBuilder<T>>? _builders;
 
     /// <summary>The inner map's builder, valid until <see cref="ToImmutable"/>.</summary>
     public SortedMapBuilder<T> Open(string group)
     {
-        _open ??= new(StringComparer.Ordinal);
-        ref var open = ref CollectionsMarshal.GetValueRefOrAddDefault(_open, group, out _);
-        return open ??= _maps.GetValueOrDefault(group, SortedMap<T>.Empty).ToBuilder();
+        _builders ??= new(StringComparer.Ordinal);
+        ref var builder = ref CollectionsMarshal.GetValueRefOrAddDefault(_builders, group, out _);
+        return builder ??= _maps.GetValueOrDefault(group, SortedMap<T>.Empty).ToBuilder();
     }
 
     public SortedMap<SortedMap<T>> ToImmutable()
     {
-        if (_open is null)
+        if (_builders is null)
             return _maps;
         var groups = _maps.ToBuilder();
-        foreach (var (group, open) in _open)
-            if (open.Count == 0)
+        foreach (var (group, builder) in _builders)
+            if (builder.Count == 0)
                 groups.Remove(group);
             else
-                groups[group] = open.ToImmutable();
-        _open = null;
+                groups[group] = builder.ToImmutable();
+        _builders = null;
         return _maps = groups.ToImmutable();
     }
 }

@@ -5,8 +5,8 @@ internal static class PageSize
     /// <summary>The maximum slots per page: a search reads few cache lines, and a copy is cheap.</summary>
     public const int Most = 16;
 
-    /// <summary>A page with fewer slots is joined with its neighbour when both fit into one.</summary>
-    public const int Least = Most / 4;
+    /// <summary>A page with fewer slots is merged with its neighbour when both fit into one.</summary>
+    public const int MinSlots = Most / 4;
 }
 
 /// <summary>One page of a B+ tree: a leaf with values or a branch with pages.</summary>
@@ -25,7 +25,7 @@ internal sealed class Leaf<T>(object owner, Slots<T> slots) : Page<T>(owner)
     public override int Count => Slots.Count;
 }
 
-/// <summary>The key of a slot is greater than all keys before it and not greater than those of its page.</summary>
+/// <summary>An inner node. A slot's key is above all keys of earlier children, and at most its child's first.</summary>
 internal sealed class Branch<T>(object owner, Slots<Page<T>> slots) : Page<T>(owner)
 {
     public Slots<Page<T>> Slots = slots;
@@ -35,7 +35,7 @@ internal sealed class Branch<T>(object owner, Slots<Page<T>> slots) : Page<T>(ow
     /// <summary>The slot whose page holds the key, if any does.</summary>
     public int SlotFor(in SortKey key)
     {
-        var at = Slots.Find(key);
-        return Math.Max(0, at >= 0 ? at : ~at - 1);
+        var index = Slots.Find(key);
+        return Math.Max(0, index >= 0 ? index : ~index - 1);
     }
 }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Primitives.Collections;
 
-/// <summary>The keys and values of a page, in key order.</summary>
+/// <summary>The keys and values of a B+ tree page, in key order.</summary>
 /// <remarks>
 /// A copy shares the keys, two thirds of the bytes, until it changes one. Most changes only replace a value, and the
 /// pages of a large map live long enough for the garbage collector to move each of them twice.
@@ -17,11 +17,11 @@ internal struct Slots<TValue>(int capacity)
 
     public readonly ref TValue ValueAt(int at) => ref _values[at].Value;
 
-    /// <summary>Where the key is, or the complement of where it belongs.</summary>
+    /// <summary>The key's index, or the bitwise complement of its insertion point.</summary>
     public readonly int Find(in SortKey key)
     {
         // Pages of a large map are seldom cached. This scan loads their cache lines in parallel, where a binary search
-        // would wait for each in turn. Only the slots with the key's head remain to be searched.
+        // would wait for each in turn. It narrows the search to the slots with the same prefix (Head) as the key.
         var keys = new ReadOnlySpan<SortKey>(_keys, 0, Count);
         var (low, high, head) = (0, -1, key.Head);
         foreach (ref readonly var stored in keys)
@@ -73,7 +73,7 @@ internal struct Slots<TValue>(int capacity)
         (_keys[Count], _values[Count]) = (default, default);
     }
 
-    /// <summary>Moves the slots from that position on to new slots.</summary>
+    /// <summary>Removes the slots from that index to the end, and returns them.</summary>
     public Slots<TValue> CutAt(int at)
     {
         var second = Slice(at, Count - at);
@@ -92,7 +92,7 @@ internal struct Slots<TValue>(int capacity)
 
     private readonly Slots<TValue> Slice(int from, int count)
     {
-        // An empty part begins a page for keys that arrive in order, and these will fill it.
+        // An empty slice is the new page after an append. Further keys in ascending order will fill it.
         var slice = new Slots<TValue>(count == 0 ? PageSize.Most : count + 1) { Count = count };
         Array.Copy(_keys, from, slice._keys, 0, count);
         Array.Copy(_values, from, slice._values, 0, count);

@@ -5,13 +5,13 @@ using System.Runtime.Intrinsics;
 
 namespace Orchestrator.Core.Primitives.Collections;
 
-/// <summary>A key with its first characters as a number, so that most comparisons read no string.</summary>
+/// <summary>A key whose first characters (its head) are packed in a number. Most comparisons read no string.</summary>
 internal readonly struct SortKey
 {
     private const int Characters = 8;
 
     /// <summary>Characters from this value up cannot be encoded in one byte, and end the head.</summary>
-    private const char FirstUnfit = (char)0xFF;
+    private const char FirstWideChar = (char)0xFF;
 
     public SortKey(string text)
     {
@@ -35,7 +35,7 @@ internal readonly struct SortKey
         {
             var numbers = MemoryMarshal.Cast<char, ushort>(text.AsSpan());
             var characters = Vector128.Create(numbers[..Characters]);
-            if (Vector128.LessThanAll(characters, Vector128.Create((ushort)FirstUnfit)))
+            if (Vector128.LessThanAll(characters, Vector128.Create((ushort)FirstWideChar)))
                 return BinaryPrimitives.ReverseEndianness(
                     Vector128.Narrow(characters, characters).AsUInt64().ToScalar());
         }
@@ -44,8 +44,8 @@ internal readonly struct SortKey
         for (var i = 0; i < length; i++)
         {
             var character = text[i];
-            if (character >= FirstUnfit)
-                return head | (ulong)FirstUnfit << (8 * (Characters - 1 - i));
+            if (character >= FirstWideChar)
+                return head | (ulong)FirstWideChar << (8 * (Characters - 1 - i));
             head |= (ulong)character << (8 * (Characters - 1 - i));
         }
         return head;

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Orchestrator.Core.Primitives.Collections;
 
-/// <summary>A copy-on-write builder for <see cref="SortedMap{T}"/>. Not thread-safe.</summary>
+/// <summary>A copy-on-write builder for the B+ tree of a <see cref="SortedMap{T}"/>. Not thread-safe.</summary>
 public sealed class SortedMapBuilder<T>
 {
     private SortedMap<T>? _unchanged;
@@ -42,11 +42,11 @@ public sealed class SortedMapBuilder<T>
     /// <returns>whether the key was present</returns>
     public bool Remove(string key)
     {
-        var sought = new SortKey(key);
-        if (_root is null || !SortedMap<T>.TryFind(_root, sought, out _))
+        var sortKey = new SortKey(key);
+        if (_root is null || !SortedMap<T>.TryFind(_root, sortKey, out _))
             return false; // checked first, so that an absent key copies no page
         BeginChange();
-        _root = Without(_root, sought);
+        _root = RemoveFrom(_root, sortKey);
         while (_root is Branch<T> { Count: 1 } branch)
             _root = branch.Slots.ValueAt(0);
         if (_root.Count == 0)
@@ -79,40 +79,40 @@ public sealed class SortedMapBuilder<T>
             Count = 1;
             return;
         }
-        _root = With(_root, key, value, out var second);
-        if (second is null)
+        _root = InsertInto(_root, key, value, out var sibling);
+        if (sibling is null)
             return;
         var slots = new Slots<Page<T>>(2);
         slots.Insert(0, SeparatorOf(_root), _root);
-        slots.Insert(1, SeparatorOf(second), second);
+        slots.Insert(1, SeparatorOf(sibling), sibling);
         _root = new Branch<T>(_owner!, slots);
     }
 
-    /// <param name="second">the new right sibling if the page was split</param>
-    private Page<T> With(Page<T> page, in SortKey key, T value, out Page<T>? second)
+    /// <param name="sibling">the new right sibling if the page was split</param>
+    private Page<T> InsertInto(Page<T> page, in SortKey key, T value, out Page<T>? sibling)
     {
-        second = null;
+        sibling = null;
         if (page is Branch<T> shared)
         {
-            var branch = Owned(shared);
+            var branch = Writable(shared);
             var at = branch.SlotFor(key);
             if (at == 0 && key.IsBefore(branch.Slots.KeyAt(0)))
                 branch.Slots.SetFirstKey(key);
-            branch.Slots.ValueAt(at) = With(branch.Slots.ValueAt(at), key, value, out var split);
+            branch.Slots.ValueAt(at) = InsertInto(branch.Slots.ValueAt(at), key, value, out var split);
             if (split is not null && Insert(ref branch.Slots, at + 1, SeparatorOf(split), split) is { } pages)
-                second = new Branch<T>(_owner!, pages);
+                sibling = new Branch<T>(_owner!, pages);
             return branch;
         }
-        var leaf = Owned((Leaf<T>)page);
-        var place = leaf.Slots.Find(key);
-        if (place >= 0)
+        var leaf = Writable((Leaf<T>)page);
+        var index = leaf.Slots.Find(key);
+        if (index >= 0)
         {
-            leaf.Slots.ValueAt(place) = value;
+            leaf.Slots.ValueAt(index) = value;
             return leaf;
         }
         Count++;
-        if (Insert(ref leaf.Slots, ~place, key, value) is { } values)
-            second = new Leaf<T>(_owner!, values);
+        if (Insert(ref leaf.Slots, ~index, key, value) is { } values)
+            sibling = new Leaf<T>(_owner!, values);
         return leaf;
     }
 
@@ -125,35 +125,35 @@ public sealed class SortedMapBuilder<T>
             return null;
         }
         var half = at == slots.Count ? at : slots.Count / 2;
-        var second = slots.CutAt(half);
+        var sibling = slots.CutAt(half);
         if (at >= half)
-            second.Insert(at - half, key, value);
+            sibling.Insert(at - half, key, value);
         else
             slots.Insert(at, key, value);
-        return second;
+        return sibling;
     }
 
-    private Page<T> Without(Page<T> page, in SortKey key)
+    private Page<T> RemoveFrom(Page<T> page, in SortKey key)
     {
         if (page is Leaf<T> shared)
         {
-            var leaf = Owned(shared);
+            var leaf = Writable(shared);
             leaf.Slots.RemoveAt(leaf.Slots.Find(key));
             return leaf;
         }
-        var branch = Owned((Branch<T>)page);
+        var branch = Writable((Branch<T>)page);
         var at = branch.SlotFor(key);
-        var child = Without(branch.Slots.ValueAt(at), key);
+        var child = RemoveFrom(branch.Slots.ValueAt(at), key);
         branch.Slots.ValueAt(at) = child;
         if (child.Count == 0)
             branch.Slots.RemoveAt(at);
-        else if (child.Count < PageSize.Least)
-            Join(branch, at > 0 ? at - 1 : at);
+        else if (child.Count < PageSize.MinSlots)
+            Merge(branch, at > 0 ? at - 1 : at);
         return branch;
     }
 
     /// <summary>Merges a page with the next one if both fit into one.</summary>
-    private void Join(Branch<T> parent, int at)
+    private void Merge(Branch<T> parent, int at)
     {
         if (at + 1 >= parent.Count)
             return;
@@ -163,13 +163,13 @@ public sealed class SortedMapBuilder<T>
             return;
         if (left is Leaf<T> leaf)
         {
-            var joined = Owned(leaf);
+            var joined = Writable(leaf);
             joined.Slots.Append(((Leaf<T>)right).Slots);
             left = joined;
         }
         else
         {
-            var joined = Owned((Branch<T>)left);
+            var joined = Writable((Branch<T>)left);
             joined.Slots.Append(((Branch<T>)right).Slots);
             left = joined;
         }
@@ -183,8 +183,8 @@ public sealed class SortedMapBuilder<T>
         _ => throw new InvariantException("a page is a leaf or a branch"),
     };
 
-    private Leaf<T> Owned(Leaf<T> leaf) => leaf.Owner == _owner ? leaf : new Leaf<T>(_owner!, leaf.Slots.Copy());
+    private Leaf<T> Writable(Leaf<T> leaf) => leaf.Owner == _owner ? leaf : new Leaf<T>(_owner!, leaf.Slots.Copy());
 
-    private Branch<T> Owned(Branch<T> branch) =>
+    private Branch<T> Writable(Branch<T> branch) =>
         branch.Owner == _owner ? branch : new Branch<T>(_owner!, branch.Slots.Copy());
 }

@@ -45,7 +45,7 @@ public abstract class ActiveFirewall
         return [.. Allow([.. needed.Where(traffic => !Allows(traffic))]).Distinct()];
     }
 
-    /// <summary>Without a source, a rule for any source counts: the next node may be among them.</summary>
+    /// <summary>If the source is unknown, a rule for any source counts: it may cover the next node to join.</summary>
     private protected abstract bool Allows(Inbound traffic);
 
     /// <summary>Opens TCP to all sources: that port authenticates its clients, and new nodes join through it.</summary>
@@ -54,9 +54,9 @@ public abstract class ActiveFirewall
     /// <summary>The interface of the most specific route to the source.</summary>
     private protected string? InterfaceOf(Inbound traffic)
     {
-        var route = _routes.Where(words => traffic.Source is not null && traffic.IsFrom(words[0]))
-            .MaxBy(words => IPNetwork.TryParse(words[0], out var subnet) ? subnet.PrefixLength : 128)
-            ?? Array.Find(_routes, words => words[0] == "default");
-        return route?.SkipWhile(word => word != "dev").ElementAtOrDefault(1);
+        var route = _routes.Where(fields => traffic.Source is not null && traffic.IsFrom(fields[0]))
+            .MaxBy(fields => IPNetwork.TryParse(fields[0], out var subnet) ? subnet.PrefixLength : 128)
+            ?? Array.Find(_routes, fields => fields[0] == "default");
+        return route?.SkipWhile(token => token != "dev").ElementAtOrDefault(1);
     }
 }

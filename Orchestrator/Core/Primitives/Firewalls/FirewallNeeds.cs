@@ -13,7 +13,7 @@ public sealed record FirewallNeeds(IReadOnlyList<IPAddress> Peers, int DataPort)
     public IReadOnlyList<IPAddress> UnencryptedPeers { get; init; } = [];
 }
 
-/// <param name="Source">null for any</param>
+/// <param name="Source">null for any source</param>
 internal sealed record Inbound(IPAddress? Source, int Port, string Protocol)
 {
     /// <param name="ports">such as <c>22</c>, <c>80,443/tcp</c>, <c>1:9/udp</c> or <c>1-9/udp</c></param>

@@ -53,7 +53,7 @@ internal sealed partial class Ufw(ILookup<string, string> report) : ActiveFirewa
             && (rule.Source == Anywhere ? rule.IsIpv6 == isIpv6 : traffic.IsFrom(rule.Source)));
     }
 
-    /// <summary>The destination address is taken to be the node's.</summary>
+    /// <summary>A rule's destination address is assumed to be the node's.</summary>
     [GeneratedRegex("""
         ^(?:(?:\S+\ )?(?<ports>\d+(?:[,:]\d+)*(?:/[a-z]+)?)|Anywhere|[\da-f.:]+(?:/\d+)?)
         (?:\ \(.*\))?(?:\ on\ (?<device>\S+))?\ +(?:(?<allow>ALLOW|LIMIT)|DENY|REJECT)\ IN

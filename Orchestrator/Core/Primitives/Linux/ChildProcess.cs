@@ -4,7 +4,7 @@ using System.Text;
 namespace Orchestrator.Core.Primitives.Linux;
 
 /// <summary>
-/// A child process that owns its pipes: <see cref="Process"/> leaves those that were used to the garbage collector.
+/// A child process that owns its pipes, because <see cref="Process"/> leaves used pipes to the garbage collector.
 /// Disposal closes them, but does not kill the child. A stream that is not redirected is empty.
 /// </summary>
 internal sealed class ChildProcess : IDisposable
@@ -34,7 +34,7 @@ internal sealed class ChildProcess : IDisposable
     public int ExitCode => _process.ExitCode;
 
     /// <summary>The child inherits the namespaces of the calling thread.</summary>
-    /// <exception cref="System.ComponentModel.Win32Exception">it cannot be started</exception>
+    /// <exception cref="System.ComponentModel.Win32Exception">the process cannot be started</exception>
     public static ChildProcess Start(ProcessStartInfo start) => new(start);
 
     /// <summary>Redirects the standard streams.</summary>
@@ -88,10 +88,10 @@ internal sealed class ChildProcess : IDisposable
         string input, Func<CancellationToken, Task> read, TimeSpan limit, TimeProvider time, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(limit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
-            return await RunAsync(input, read, either.Token);
+            return await RunAsync(input, read, linked.Token);
         }
         catch (OperationCanceledException)
         {
@@ -101,7 +101,7 @@ internal sealed class ChildProcess : IDisposable
     }
 
     /// <returns>null if the child exceeded the limit and was killed</returns>
-    public async Task<ProgramAnswer?> CaptureAsync(
+    public async Task<ProgramOutcome?> CaptureAsync(
         string input, TimeSpan limit, TimeProvider time, CancellationToken ct)
     {
         string[] texts = [];

@@ -9,7 +9,7 @@ internal static class Errno
 
     public static int EAGAIN => OperatingSystem.IsLinux() ? 11 : 35;
 
-    /// <summary>Of this thread's last call. Read it at once: the framework's own calls overwrite it.</summary>
+    /// <summary>The error of this thread's last call. Read it immediately: framework calls overwrite it.</summary>
     public static int Last => Marshal.GetLastPInvokeError();
 
     public static string Message => Marshal.GetLastPInvokeErrorMessage();

@@ -17,7 +17,7 @@ internal static class HostProgram
     /// <param name="setPriv">the program <c>setpriv</c></param>
     public static ProcessStartInfo StartInfo(string setPriv, IEnumerable<string> command)
     {
-        // SIGKILL, because a restic that shuts down in order could save the truncated input of a dead daemon.
+        // SIGKILL, because a restic that shuts down gracefully could save the truncated input of a dead daemon.
         var start = ChildProcess.Piped(
             setPriv, ["--pdeathsig", "KILL", "--", "/bin/sh", "-c", WithoutOomProtection, "sh", .. command]);
         // The daemon's own cloud credentials must not be used on a user's behalf.

@@ -18,7 +18,7 @@ public enum TemplateTokenKind
 /// <param name="Spaced">the token is preceded by white space</param>
 public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text, int Position, bool Spaced)
 {
-    /// <summary>With its dot or dollar.</summary>
+    /// <summary>The text including its dot or dollar sign.</summary>
     public string Written => Kind switch
     {
         TemplateTokenKind.Field => "." + Text,
@@ -27,11 +27,11 @@ public readonly record struct TemplateToken(TemplateTokenKind Kind, string Text,
     };
 }
 
-/// <param name="Position">where it begins, from 0</param>
+/// <param name="Position">the zero-based index of the piece's first character</param>
 public abstract record TemplatePiece(int Position);
 
 /// <summary>Literal text outside actions.</summary>
-public sealed record TemplatePlain(string Text, int Position) : TemplatePiece(Position);
+public sealed record TemplateLiteral(string Text, int Position) : TemplatePiece(Position);
 
 /// <summary>The tokens between <c>{{</c> and <c>}}</c>.</summary>
 /// <param name="End">position of the closing braces</param>
@@ -50,7 +50,7 @@ public sealed class TemplateLexer
 
     private readonly string _text;
     private readonly bool _isPortable;
-    private int _at;
+    private int _position;
 
     private TemplateLexer(string text, bool isPortable) => (_text, _isPortable) = (text, isPortable);
 
@@ -66,18 +66,18 @@ public sealed class TemplateLexer
         var trimsAfter = false;
         while (true)
         {
-            var open = _text.IndexOf(Open, _at, StringComparison.Ordinal);
+            var open = _text.IndexOf(Open, _position, StringComparison.Ordinal);
             var marker = open + Open.Length;
             var trimsBefore = open >= 0
                 && marker + 1 < _text.Length && _text[marker] == '-' && char.IsWhiteSpace(_text[marker + 1]);
-            var plain = _text[_at..(open < 0 ? _text.Length : open)];
-            plain = trimsAfter ? plain.TrimStart() : plain;
-            plain = trimsBefore ? plain.TrimEnd() : plain;
-            if (plain.Length > 0)
-                pieces.Add(new TemplatePlain(plain, _at));
+            var literal = _text[_position..(open < 0 ? _text.Length : open)];
+            literal = trimsAfter ? literal.TrimStart() : literal;
+            literal = trimsBefore ? literal.TrimEnd() : literal;
+            if (literal.Length > 0)
+                pieces.Add(new TemplateLiteral(literal, _position));
             if (open < 0)
                 return pieces.ToImmutable();
-            _at = trimsBefore ? marker + 1 : marker;
+            _position = trimsBefore ? marker + 1 : marker;
             if (IsComment())
                 trimsAfter = SkipComment(open);
             else
@@ -85,12 +85,12 @@ public sealed class TemplateLexer
         }
     }
 
-    private bool IsComment() => _text.AsSpan(_at).TrimStart().StartsWith("/*", StringComparison.Ordinal);
+    private bool IsComment() => _text.AsSpan(_position).TrimStart().StartsWith("/*", StringComparison.Ordinal);
 
     /// <returns>whether to trim the white space after the comment</returns>
     private bool SkipComment(int open)
     {
-        var end = _text.IndexOf("/*", _at, StringComparison.Ordinal) + 2;
+        var end = _text.IndexOf("/*", _position, StringComparison.Ordinal) + 2;
         if (_isPortable)
         {
             end = _text.IndexOf("*/", end, StringComparison.Ordinal) + 2;
@@ -103,7 +103,7 @@ public sealed class TemplateLexer
         var rest = _text[end..close];
         if (_isPortable && rest is not ("" or " -"))
             throw new TemplateException("a comment must fill its action: }} must follow */", end);
-        _at = close + Close.Length;
+        _position = close + Close.Length;
         return rest.EndsWith(" -", StringComparison.Ordinal);
     }
 
@@ -112,92 +112,92 @@ public sealed class TemplateLexer
         var tokens = ImmutableArray.CreateBuilder<TemplateToken>();
         while (true)
         {
-            var before = _at;
+            var before = _position;
             SkipSpace();
-            var (start, isSpaced) = (_at, _at > before);
+            var (start, isSpaced) = (_position, _position > before);
             trimsAfter = isSpaced && Accept(TrimmingClose);
             if (trimsAfter || Accept(Close))
                 return new TemplateAction(tokens.ToImmutable(), open, start);
-            if (_at == _text.Length)
+            if (_position == _text.Length)
                 throw new TemplateException("the action is not closed: }} is missing", open);
-            var (kind, text) = ReadWord();
+            var (kind, text) = ReadToken();
             tokens.Add(new TemplateToken(kind, text, start, isSpaced));
         }
     }
 
-    private (TemplateTokenKind Kind, string Text) ReadWord()
+    private (TemplateTokenKind Kind, string Text) ReadToken()
     {
-        switch (_text[_at])
+        switch (_text[_position])
         {
             case '"':
                 return (TemplateTokenKind.Text, ReadQuoted());
             case '`':
                 return (TemplateTokenKind.Text, ReadRaw());
             case '.':
-                _at++;
+                _position++;
                 return (TemplateTokenKind.Field, TakeWhile(IsNamePart));
             case '$':
-                _at++;
+                _position++;
                 return (TemplateTokenKind.Variable, TakeWhile(IsNamePart));
             case ':' when Accept(":="):
                 return (TemplateTokenKind.Punctuation, ":=");
             case '|' or '(' or ')' or ',' or '=':
-                return (TemplateTokenKind.Punctuation, _text[_at++].ToString());
+                return (TemplateTokenKind.Punctuation, _text[_position++].ToString());
             case '-' or (>= '0' and <= '9'):
-                var sign = _text[_at++];
+                var sign = _text[_position++];
                 return (TemplateTokenKind.Number, sign + TakeWhile(c => char.IsDigit(c) || c == '.'));
             case var c when IsNamePart(c):
                 return (TemplateTokenKind.Name, TakeWhile(IsNamePart));
             case var other:
-                throw new TemplateException($"\"{other}\" is not expected here", _at);
+                throw new TemplateException($"\"{other}\" is not expected here", _position);
         }
     }
 
     private void SkipSpace() => TakeWhile(char.IsWhiteSpace);
 
-    private string TakeWhile(Func<char, bool> belongs)
+    private string TakeWhile(Func<char, bool> predicate)
     {
-        var start = _at;
-        while (_at < _text.Length && belongs(_text[_at]))
-            _at++;
-        return _text[start.._at];
+        var start = _position;
+        while (_position < _text.Length && predicate(_text[_position]))
+            _position++;
+        return _text[start.._position];
     }
 
     private static bool IsNamePart(char c) => c == '_' || char.IsLetterOrDigit(c);
 
     private bool Accept(string wanted)
     {
-        if (string.CompareOrdinal(_text, _at, wanted, 0, wanted.Length) != 0)
+        if (string.CompareOrdinal(_text, _position, wanted, 0, wanted.Length) != 0)
             return false;
-        _at += wanted.Length;
+        _position += wanted.Length;
         return true;
     }
 
     private string ReadRaw()
     {
-        var end = _text.IndexOf('`', _at + 1);
+        var end = _text.IndexOf('`', _position + 1);
         if (end < 0)
-            throw new TemplateException("the quoted string is not closed: ` is missing", _at);
-        var value = _text[(_at + 1)..end];
-        _at = end + 1;
+            throw new TemplateException("the quoted string is not closed: ` is missing", _position);
+        var value = _text[(_position + 1)..end];
+        _position = end + 1;
         return value;
     }
 
     private string ReadQuoted()
     {
-        var begin = _at++;
+        var begin = _position++;
         var value = new StringBuilder();
-        while (_at < _text.Length && _text[_at] != '"' && !(_isPortable && _text[_at] == '\n'))
-            value.Append(_text[_at] == '\\' ? ReadEscape() : _text[_at++]);
-        if (_at == _text.Length || _text[_at] != '"')
+        while (_position < _text.Length && _text[_position] != '"' && !(_isPortable && _text[_position] == '\n'))
+            value.Append(_text[_position] == '\\' ? ReadEscape() : _text[_position++]);
+        if (_position == _text.Length || _text[_position] != '"')
             throw new TemplateException("the quoted string is not closed: \" is missing", begin);
-        _at++;
+        _position++;
         return value.ToString();
     }
 
     private char ReadEscape()
     {
-        var escaped = _at + 1 < _text.Length ? _text[_at + 1] : '\0';
+        var escaped = _position + 1 < _text.Length ? _text[_position + 1] : '\0';
         var value = escaped switch
         {
             'n' => '\n',
@@ -206,9 +206,9 @@ public sealed class TemplateLexer
             '"' or '\\' => escaped,
             not '\0' when !_isPortable => escaped,
             _ => throw new TemplateException(
-                $"\\{escaped} is not a valid escape: use \\n, \\t, \\r, \\\" or \\\\", _at),
+                $"\\{escaped} is not a valid escape: use \\n, \\t, \\r, \\\" or \\\\", _position),
         };
-        _at += 2;
+        _position += 2;
         return value;
     }
 }
@@ -218,7 +218,7 @@ public sealed class TemplateLexer
 public sealed class TemplateException(string problem, int position)
     : Exception($"{problem} (at character {position + 1})")
 {
-    /// <summary>From 0.</summary>
+    /// <summary>Zero-based.</summary>
     public int Position { get; } = position;
 
     /// <summary>The message without its position.</summary>

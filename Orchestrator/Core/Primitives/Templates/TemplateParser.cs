@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Orchestrator.Core.Primitives.Templates;
 
-/// <summary>Parses a subset of Go's text/template into a syntax tree.</summary>
+/// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
 internal sealed class TemplateParser
 {
     private readonly ImmutableArray<TemplatePiece> _pieces;
@@ -58,9 +58,9 @@ internal sealed class TemplateParser
         while (closer is null && _nextPiece < _pieces.Length)
         {
             var piece = _pieces[_nextPiece++];
-            if (piece is TemplatePlain plain)
+            if (piece is TemplateLiteral literal)
             {
-                nodes.Add(new ConstantNode(plain.Text, plain.Position));
+                nodes.Add(new ConstantNode(literal.Text, literal.Position));
                 continue;
             }
             (_action, _nextToken) = ((TemplateAction)piece, 0);

@@ -58,7 +58,7 @@ internal sealed class ChannelStream(TaskChannel channel, Action<string> warn, Ca
             Flush();
     }
 
-    /// <summary>Half-close. Without this call the peer never takes the data for complete.</summary>
+    /// <summary>Half-closes the stream. Without this call the peer never treats the data as complete.</summary>
     public void Complete()
     {
         Flush();

@@ -1,6 +1,6 @@
 namespace Orchestrator.Core.Primitives.Tunnels;
 
-/// <summary>The members that every stream without seeking shares.</summary>
+/// <summary>The base class of streams that cannot seek.</summary>
 internal abstract class ForwardStream : Stream
 {
     public override bool CanRead => true;

@@ -10,12 +10,12 @@ internal static class SocketRelay
     public static async Task RunAsync(Socket socket, TaskChannel channel, CancellationToken ct)
     {
         socket.NoDelay = true;
-        // Until the peer's end arrives, a normal close would make truncated data look complete.
+        // Until the peer's end frame arrives, a normal close would make truncated data look complete.
         socket.LingerState = new LingerOption(enable: true, seconds: 0);
         await using var connection = new NetworkStream(socket, ownsSocket: false);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var sending = channel.SendAllAsync(connection, life.Token);
-        var receiving = ReceiveAsync(connection, channel, sending, life.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var sending = channel.SendAllAsync(connection, lifetime.Token);
+        var receiving = ReceiveAsync(connection, channel, sending, lifetime.Token);
         try
         {
             if (await Task.WhenAny(sending, receiving) == sending && sending.IsFaulted)
@@ -29,7 +29,7 @@ internal static class SocketRelay
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await Task.WhenAll(sending, receiving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -10,8 +10,8 @@ namespace Orchestrator.Core.Primitives.Tunnels;
 /// at the same time; any number of callers may send signals and sizes.
 /// </summary>
 /// <remarks>
-/// A sender has at most <see cref="WindowBytes"/> of unconsumed frames outstanding, so both ends can always read their
-/// transport. Signals and the loss of the connection are therefore noticed even behind input that nobody reads.
+/// Flow control uses credit: a sender has at most <see cref="WindowBytes"/> of unconsumed frames outstanding, so both
+/// ends can always read their transport. Signals and a lost connection are therefore noticed even behind unread input.
 /// </remarks>
 internal sealed class TaskChannel : IAsyncDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class TaskChannel : IAsyncDisposable
 
     private readonly Stream _input;
     private readonly Stream _output;
-    private readonly CancellationTokenSource _life;
+    private readonly CancellationTokenSource _lifetime;
     private readonly CancellationTokenSource _ended = new();
     private readonly SemaphoreSlim _writing = new(1);
     private readonly SemaphoreSlim _granted = new(0);
@@ -33,15 +33,15 @@ internal sealed class TaskChannel : IAsyncDisposable
     private int _credit = WindowBytes;
     private int _peerCredit = WindowBytes;
     private int _consumed;
-    private byte[]? _lent;
-    private string _loss = "the connection was lost";
+    private byte[]? _rentedBuffer;
+    private string _disconnectReason = "the connection was lost";
 
     /// <param name="input">stays open, as does <paramref name="output"/></param>
     public TaskChannel(Stream input, Stream output, CancellationToken ct)
     {
         (_input, _output, Ended) = (input, output, _ended.Token);
-        _life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        Completion = ReadAllAsync(_life.Token);
+        _lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        Completion = ReadAllAsync(_lifetime.Token);
     }
 
     /// <summary>Cancelled when the peer has sent its last frame or is gone. Queued frames can still be read.</summary>
@@ -57,8 +57,8 @@ internal sealed class TaskChannel : IAsyncDisposable
     /// <exception cref="TaskAccessException">the peer reported a failure, or the connection was lost</exception>
     public async ValueTask<TaskFrame> ReceiveAsync(CancellationToken ct)
     {
-        if (Interlocked.Exchange(ref _lent, null) is { } lent)
-            ArrayPool<byte>.Shared.Return(lent);
+        if (Interlocked.Exchange(ref _rentedBuffer, null) is { } rented)
+            ArrayPool<byte>.Shared.Return(rented);
         if (_consumed >= WindowBytes / 4)
         {
             Interlocked.Add(ref _peerCredit, _consumed);
@@ -68,8 +68,8 @@ internal sealed class TaskChannel : IAsyncDisposable
         (TaskFrame Frame, byte[] Buffer) next;
         while (!_ordered.Reader.TryRead(out next))
             if (!await _ordered.Reader.WaitToReadAsync(ct))
-                throw new TaskAccessException(TaskFailure.Unavailable, _loss);
-        _lent = next.Buffer;
+                throw new TaskAccessException(TaskFailure.Unavailable, _disconnectReason);
+        _rentedBuffer = next.Buffer;
         _consumed += next.Frame.Cost;
         if (next.Frame.Kind != TaskFrameKind.Error)
             return next.Frame;
@@ -88,8 +88,8 @@ internal sealed class TaskChannel : IAsyncDisposable
         {
             while (Volatile.Read(ref _credit) < frame.Cost)
             {
-                using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, Ended);
-                await _granted.WaitAsync(either.Token);
+                using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, Ended);
+                await _granted.WaitAsync(linked.Token);
             }
             Interlocked.Add(ref _credit, -frame.Cost);
         }
@@ -107,9 +107,9 @@ internal sealed class TaskChannel : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _life.CancelAsync();
+        await _lifetime.CancelAsync();
         await Completion;
-        _life.Dispose();
+        _lifetime.Dispose();
         _ended.Dispose();
         _writing.Dispose();
         _granted.Dispose();
@@ -123,12 +123,12 @@ internal sealed class TaskChannel : IAsyncDisposable
         try
         {
             if (!Ended.IsCancellationRequested)
-                await _output.WriteAsync(buffer.AsMemory(0, frame.CopyTo(buffer)), _life.Token);
+                await _output.WriteAsync(buffer.AsMemory(0, frame.CopyTo(buffer)), _lifetime.Token);
             ArrayPool<byte>.Shared.Return(buffer);
         }
         catch (Exception e) when (IsTransportFailure(e))
         {
-            // A transport that cannot be written cannot be read for long.
+            // The reading side will soon fail too, and report the lost connection.
         }
         finally
         {
@@ -155,7 +155,7 @@ internal sealed class TaskChannel : IAsyncDisposable
         }
         catch (InvalidDataException e)
         {
-            _loss = $"the peer violated the protocol: {e.Message}";
+            _disconnectReason = $"the peer violated the protocol: {e.Message}";
         }
         catch (Exception e) when (IsTransportFailure(e))
         {

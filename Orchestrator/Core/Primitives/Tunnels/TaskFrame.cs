@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Orchestrator.Core.Primitives.Tunnels;
 
-/// <summary>The first byte of a frame. The kinds up to <see cref="Error"/> are ordered and use credit.</summary>
+/// <summary>A frame's first byte. Kinds up to <see cref="Error"/> are ordered and use flow-control credit.</summary>
 internal enum TaskFrameKind : byte
 {
     /// <summary>Standard input, standard output, part of an archive or of a TCP stream.</summary>
@@ -51,7 +51,7 @@ internal readonly record struct TaskFrame(TaskFrameKind Kind, ReadOnlyMemory<byt
 
     private const int MaxMessageChars = 8000;
 
-    /// <summary>The constant part bounds the number of tiny frames that a receiver has to queue.</summary>
+    /// <summary>The credit that the frame uses. The constant limits how many tiny frames a receiver queues.</summary>
     public int Cost => Payload.Length + 64;
 
     /// <exception cref="InvalidDataException">the payload is not a number</exception>

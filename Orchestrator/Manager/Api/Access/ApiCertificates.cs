@@ -7,7 +7,7 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Manager.Api.Access;
 
 /// <summary>The server certificates of the API's TLS listener. They exist only in memory.</summary>
-/// <param name="fallback">shown while this node has never had the API's CA; no client trusts it</param>
+/// <param name="fallback">presented until this node first has the API's CA; no client trusts it</param>
 internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
 {
     /// <summary>Bounds the cache: a wildcard listener is reachable under all of 127.0.0.0/8.</summary>
@@ -17,7 +17,7 @@ internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
     private static readonly TimeSpan RenewAfter = TimeSpan.FromDays(1);
 
     private readonly Dictionary<IPAddress, Issued> _issued = [];
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     /// <param name="local">the address that the client has connected to</param>
     public SslServerAuthenticationOptions For(EndPoint? local) => new()
@@ -41,7 +41,7 @@ internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
     private SslStreamCertificateContext? ContextFor(IPAddress local)
     {
         var (settings, now) = (api.Manager?.Store.Current.Access, api.Time.GetUtcNow());
-        lock (_gate)
+        lock (_lock)
         {
             var issued = _issued.GetValueOrDefault(local);
             // A demoted manager keeps its certificate, so that clients can read why it refuses them.

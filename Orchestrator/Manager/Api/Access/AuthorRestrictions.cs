@@ -4,7 +4,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Decides <see cref="ServiceSpec.Restrictions"/>. Pure.</summary>
+/// <summary>Derives <see cref="ServiceSpec.Restrictions"/> from the host permissions an author lacks. Pure.</summary>
 internal static class AuthorRestrictions
 {
     private static readonly Permission Mounts = new(Verb.Use, HostNeeds.Mount);
@@ -17,8 +17,8 @@ internal static class AuthorRestrictions
     /// <summary>
     /// Restrictions outlast a change by an administrator, because the tasks still run what the restricted author chose.
     /// </summary>
-    /// <param name="lacked">by the caller</param>
-    /// <param name="next">has restrictions only if it comes from a stored revision</param>
+    /// <param name="lacked">the restrictions for the permissions that the caller lacks</param>
+    /// <param name="next">the new spec; it has restrictions only if it comes from a stored revision</param>
     public static HostRestrictions After(HostRestrictions lacked, ServiceSpec? old, ServiceSpec next)
     {
         if (old is null)
@@ -40,6 +40,6 @@ internal static class AuthorRestrictions
             container.Mounts.Any(mount => mount is { Type: MountType.Volume, Source.Length: > 0 } && !mount.IsScratch())
             && old.AnyContainer(before => Same(before.Mounts, container.Mounts)));
 
-    private static bool Same(ImmutableArray<Mount> one, ImmutableArray<Mount> other) => Canonical.Same(
-        new ContainerSpec { Image = "", Mounts = one }, new ContainerSpec { Image = "", Mounts = other });
+    private static bool Same(ImmutableArray<Mount> mounts, ImmutableArray<Mount> other) => Canonical.Same(
+        new ContainerSpec { Image = "", Mounts = mounts }, new ContainerSpec { Image = "", Mounts = other });
 }

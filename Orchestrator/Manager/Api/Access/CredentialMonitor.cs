@@ -3,13 +3,13 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>Aborts a user's running request when the credential ends, or the user loses any permission.</summary>
+/// <summary>Aborts a user's running request when the credential expires or is revoked, or loses a permission.</summary>
 internal sealed class CredentialMonitor(RequestDelegate next, ApiContext api)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan ConfirmInterval = TimeSpan.FromSeconds(2);
 
-    /// <summary>A manager that is cut off learns of no revocation. Long enough to outlast an election.</summary>
+    /// <summary>A partitioned manager would miss a revocation. This is long enough to outlast an election.</summary>
     private static readonly TimeSpan MaxUnconfirmed = TimeSpan.FromSeconds(10);
 
     /// <remarks>Leaving and forcing a new cluster stop the manager, and must not be cut off halfway.</remarks>
@@ -30,7 +30,7 @@ internal sealed class CredentialMonitor(RequestDelegate next, ApiContext api)
                 break;
             if (time.GetElapsedTime(confirmedAt) > ConfirmInterval && await TryConfirmAsync())
                 confirmedAt = time.GetTimestamp();
-            if (time.GetElapsedTime(confirmedAt) > MaxUnconfirmed || !StillHolds(caller, check))
+            if (time.GetElapsedTime(confirmedAt) > MaxUnconfirmed || !IsStillAuthorized(caller, check))
             {
                 http.Abort();
                 break;
@@ -52,7 +52,7 @@ internal sealed class CredentialMonitor(RequestDelegate next, ApiContext api)
         }
     }
 
-    private bool StillHolds(Caller caller, CredentialCheck check) => api.Manager?.Store.Current is { } state
+    private bool IsStillAuthorized(Caller caller, CredentialCheck check) => api.Manager?.Store.Current is { } state
         && check(state, api.Time.GetUtcNow())?.ToCaller(state, caller.Namespace) is { } now
-        && caller.Grants.All(grant => now.Grants.Contains(grant) || now.LacksOf(grant) is null);
+        && caller.Grants.All(grant => now.Grants.Contains(grant) || now.FirstMissingPermission(grant) is null);
 }

@@ -34,7 +34,7 @@ internal sealed class IdentityEndpoint(ApiContext context)
             Name = caller.Name,
             Namespace = caller.Namespace,
             Roles = [.. (principal?.Bindings ?? []).Select(binding => binding.ToString())],
-            Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(one => one.ToString())],
+            Permissions = [.. PermissionCatalog.All.Where(caller.Has).Select(granted => granted.ToString())],
             Allowed = verb.Length + kind.Length == 0 ? null : caller.Has(PermissionRules.Find(verb, kind)),
             ExpiresAt = expiresAt,
         }, AccessJson.Wire.IdentityDto);

@@ -5,8 +5,8 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.Manager.Api.Access;
 
 /// <summary>
-/// Limits failed logins by client address. Valid credentials are never charged, so a misconfigured job cannot lock out
-/// the colleagues who share its address.
+/// Limits failed logins by client address. Valid credentials never count, so a misconfigured job cannot lock out
+/// other users at the same address.
 /// </summary>
 internal sealed class LoginLimiter
 {
@@ -18,13 +18,13 @@ internal sealed class LoginLimiter
     private const int MaxAddresses = 10_000;
 
     private readonly Dictionary<IPAddress, TokenBucket> _buckets = [];
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
 
     /// <exception cref="ApiException">the address has failed too often</exception>
     public void Charge(HttpContext http, TimeProvider time)
     {
         var client = ClientAddress.Group(http.Connection.RemoteIpAddress ?? IPAddress.None);
-        lock (_gate)
+        lock (_lock)
         {
             if (_buckets.Count >= MaxAddresses)
                 _buckets.Clear();

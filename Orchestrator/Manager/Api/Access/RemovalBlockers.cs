@@ -5,13 +5,13 @@ using Orchestrator.Manager.Api.Audit;
 
 namespace Orchestrator.Manager.Api.Access;
 
-/// <summary>The objects that keep a role or namespace in use.</summary>
+/// <summary>Finds the objects that use a role or namespace by their claims: unique keys in the store.</summary>
 internal static class RemovalBlockers
 {
     private const int MaxNamed = 5;
 
-    /// <param name="prefix">of claims that continue with <c>TABLE/KEY</c></param>
-    /// <exception cref="ApiException">there are some; names the first</exception>
+    /// <param name="prefix">the prefix of the claims, which continue with <c>TABLE/KEY</c></param>
+    /// <exception cref="ApiException">the subject is in use; the message names the first objects</exception>
     public static void RequireNone(StateSnapshot state, string prefix, string subject)
     {
         string[] names = [.. state.Claims.StartingWith(prefix).Take(MaxNamed + 1).Select(claim =>

@@ -65,7 +65,7 @@ internal static class RoleBindings
     /// <inheritdoc cref="RequireHeld(Caller, StateSnapshot, IEnumerable{RoleBinding}, string)"/>
     public static void RequireHeld(Caller caller, Grant grant, string reason)
     {
-        if (caller.LacksOf(grant) is { } missing)
+        if (caller.FirstMissingPermission(grant) is { } missing)
             throw ApiException.Forbidden($"{caller.Lacks(missing, grant.Namespace)}: {reason}");
     }
 

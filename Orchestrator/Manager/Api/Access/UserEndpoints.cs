@@ -70,10 +70,10 @@ internal sealed class UserEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, AccessJson.Wire.CredentialRequestDto);
-        await IssueAsync(http, manager, request, (state, _) => Managed(http, state));
+        await IssueAsync(http, manager, request, (state, _) => FindEditable(http, state));
     }
 
-    /// <param name="owner">returns the new or stored user, and adds what the transaction depends on</param>
+    /// <param name="owner">returns the new or stored user, and adds the transaction's preconditions</param>
     private async Task IssueAsync(
         HttpContext http, ManagerContext manager, CredentialRequestDto request,
         Func<StateSnapshot, List<Change>, User> owner)
@@ -86,9 +86,9 @@ internal sealed class UserEndpoints(ApiContext context)
             List<Change> changes = [Change.Require(settings)];
             var user = owner(state, changes);
             if (request.Namespace.Length > 0 && !(Namespaces.IsValid(request.Namespace)
-                && user.Bindings.Any(one => one.Namespace == request.Namespace || one.Namespace == Namespaces.All)))
+                && user.Bindings.Any(item => item.Namespace == request.Namespace || item.Namespace == Namespaces.All)))
                 throw ApiException.Bad($"Namespace: user {user.Name} has no role in namespace {request.Namespace}");
-            var valid = user.Credentials.RemoveAll(one => one.ExpiresAt <= now);
+            var valid = user.Credentials.RemoveAll(item => item.ExpiresAt <= now);
             if (valid.Length >= MaxCredentials)
                 throw ApiException.Conflict($"user {user.Name} already has {MaxCredentials} credentials: revoke some");
             var credential = UserCredentials.Issue(request, user.Name, settings, manager.Ids, now, issued);
@@ -116,7 +116,7 @@ internal sealed class UserEndpoints(ApiContext context)
         var removed = RoleBindings.Parse(request.RemoveRoles, manager.Caller.Namespace);
         await manager.UntilAcceptedAsync(state =>
         {
-            var user = Managed(http, state);
+            var user = FindEditable(http, state);
             if (removed.Except(user.Bindings).FirstOrDefault() is { } unknown)
                 throw ApiException.Bad($"user {user.Name} does not have the role {unknown}; the user's roles are "
                     + (user.Bindings.IsEmpty ? "none" : string.Join(", ", user.Bindings)));
@@ -138,8 +138,8 @@ internal sealed class UserEndpoints(ApiContext context)
         var id = http.RouteText("id");
         await context.RequireManager(http).UntilAcceptedAsync(state =>
         {
-            var user = Managed(http, state);
-            var kept = user.Credentials.RemoveAll(one => id == "all" || one.Id == id);
+            var user = FindEditable(http, state);
+            var kept = user.Credentials.RemoveAll(item => id == "all" || item.Id == id);
             return id == "all" || kept.Length < user.Credentials.Length
                 ? [Change.Update(user with { Credentials = kept })]
                 : throw ApiException.Missing(
@@ -151,12 +151,12 @@ internal sealed class UserEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         await context.RequireManager(http).UntilAcceptedAsync(
-            state => [Change.Delete(Managed(http, state))], http.RequestAborted);
+            state => [Change.Delete(FindEditable(http, state))], http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>The route's user, who must not hold more than the caller.</summary>
-    private static User Managed(HttpContext http, StateSnapshot state)
+    /// <summary>Finds the route's user, who must not have more permissions than the caller.</summary>
+    private static User FindEditable(HttpContext http, StateSnapshot state)
     {
         var user = Find(state, http.RouteText("name"));
         RoleBindings.RequireHeld(Caller.Of(http), state, user.Bindings, $"user {user.Name} has it");

@@ -13,8 +13,8 @@ internal static class AuditNames
         kind => kind.Name.Replace(' ', '-'), kind => new[] { kind.Table }, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// The changed objects of the permission's kind, with their changes to permissions. Objects that merely follow,
-    /// such as the services of a rotated secret, are left out.
+    /// The changed objects of the permission's kind, with their changes to permissions. Objects that change only as a
+    /// side effect, such as the services of a rotated secret, are omitted.
     /// </summary>
     /// <returns>null if there are none</returns>
     public static string? OfChanges(Permission permission, StateSnapshot state, ImmutableArray<Change> changes)
@@ -67,13 +67,13 @@ internal static class AuditNames
             return NameIn(state, service)!;
         var old = StoredKinds.Of(change.Table).Find(state, change.Key);
         var (before, after) = (PolicyOf(old), PolicyOf(change.Value ?? old));
-        string?[] words =
+        string?[] parts =
         [
             NameIn(state, change.Value ?? old),
             .. after.Except(before).Select(added => $"+{added}"),
             .. before.Except(after).Select(removed => $"-{removed}"),
         ];
-        return string.Join(' ', words.OfType<string>());
+        return string.Join(' ', parts.OfType<string>());
     }
 
     /// <summary>The entry of a cluster-wide request has no namespace, so its names are qualified.</summary>

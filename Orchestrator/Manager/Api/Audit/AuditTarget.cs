@@ -25,7 +25,7 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
 
     public bool IsDryRun { get; set; }
 
-    /// <summary>Each gets an entry of its own.</summary>
+    /// <summary>Each part gets its own audit entry.</summary>
     public List<AuditPart> Parts => field ??= [];
 
     public bool HasProposed { get; private set; }
@@ -36,10 +36,10 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
     /// <summary>The handler has taken over the connection, so the response has no status.</summary>
     public bool IsHijacked { get; private set; }
 
-    /// <summary>The request failed although its status says otherwise.</summary>
+    /// <summary>The request failed although its status indicates success.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>A part of the request was denied, although its status says otherwise.</summary>
+    /// <summary>A part of the request was denied, although its status indicates success.</summary>
     public bool IsDenied { get; private set; }
 
     /// <inheritdoc cref="HasFailed"/>

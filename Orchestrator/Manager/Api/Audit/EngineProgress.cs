@@ -8,7 +8,7 @@ internal sealed class EngineProgress(HttpContext http)
 {
     private const int MaxLoadedImages = 20;
 
-    /// <summary>The start of the current line. An error's fields are never further in.</summary>
+    /// <summary>The start of the current line, which is long enough to contain an error's field names.</summary>
     private readonly byte[] _line = new byte[512];
     private readonly List<string> _loaded = [];
     private int _length;

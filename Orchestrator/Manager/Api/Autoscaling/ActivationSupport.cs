@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Autoscaling;
 /// <summary>Checks that requests can wake a service with a minimum of 0.</summary>
 internal static class ActivationSupport
 {
-    /// <param name="stored">if it has that minimum already, an older node that joined later blocks no update</param>
+    /// <param name="stored">the current spec; if it already has min=0, an older node does not block the update</param>
     public static void Require(StateSnapshot state, ServiceSpec spec, ServiceSpec? stored)
     {
         if (ActivationOptions.ScalesToZero(spec) && (stored is null || !ActivationOptions.ScalesToZero(stored))
@@ -17,7 +17,7 @@ internal static class ActivationSupport
                 + "of swarmnet; upgrade it, or set min=1", ErrorCodes.UpgradeRequired);
     }
 
-    /// <param name="state">before the spec is stored</param>
+    /// <param name="state">the state before the spec is stored</param>
     public static IEnumerable<string> Warnings(ServiceSpec spec, StateSnapshot state)
     {
         if (ActivationOptions.ScalesToZero(spec) && !spec.Template.Networks.IsEmpty && !HttpOptions.Ports.IsSet(spec))

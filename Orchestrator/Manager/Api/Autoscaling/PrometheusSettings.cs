@@ -3,8 +3,7 @@ using Orchestrator.Manager.Leader.Autoscaling;
 
 namespace Orchestrator.Manager.Api.Autoscaling;
 
-/// <summary>The cluster's Prometheus server. Only who may update the cluster chooses the URL that managers call.
-/// </summary>
+/// <summary>The cluster's Prometheus server. Managers call it, so setting it needs a cluster update.</summary>
 internal static class PrometheusSettings
 {
     private const int MaxLength = 4096;

@@ -9,7 +9,7 @@ internal static class BackupCoverage
 {
     private const int MaxNames = 20;
 
-    /// <summary>Never errors, because a volume may not need a backup.</summary>
+    /// <summary>The findings are only warnings, because a volume may not need a backup.</summary>
     public static IEnumerable<Finding> Of(StateSnapshot state)
     {
         var catalog = new BackupCatalog(state);
@@ -38,7 +38,7 @@ internal static class BackupCoverage
                 "the backup is lost with the host, unless the folder is shared or copied", $"{Policy} ");
     }
 
-    /// <summary>About the volumes of the same tasks that a backup of these does not save at the same time.</summary>
+    /// <summary>Warns about sibling volumes, which the same tasks write to, if they have no backup policy.</summary>
     public static IEnumerable<string> WarningsOf(StateSnapshot state, string space, IEnumerable<string> volumes)
     {
         var (catalog, siblings) = (new BackupCatalog(state), new VolumeSiblings(state, space));

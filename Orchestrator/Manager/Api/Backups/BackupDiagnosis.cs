@@ -13,7 +13,7 @@ internal static class BackupDiagnosis
     private const int MaxFindings = 20;
     private const int MaxCheckedNodes = 50;
 
-    private static readonly TimeSpan CheckLimit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(3);
 
     public static async Task<IEnumerable<Finding>> RunAsync(
         ManagerContext manager, StateSnapshot state, CancellationToken ct)
@@ -75,12 +75,12 @@ internal static class BackupDiagnosis
         {
             if (RunTransitions.ProblemOf(node, node.Description.Hostname) is { } problem)
                 return problem;
-            using var timeout = new CancellationTokenSource(CheckLimit, manager.Time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+            using var timeout = new CancellationTokenSource(CheckTimeout, manager.Time);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
             try
             {
                 var result = await new ResticExchange(manager.Streams, manager.Time)
-                    .RunAsync(node.Id, new ResticStreamRequest { Operation = ResticOperation.Check }, either.Token);
+                    .RunAsync(node.Id, new ResticStreamRequest { Operation = ResticOperation.Check }, linked.Token);
                 return result.Error.Length > 0
                     ? $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}"
                     : null;

@@ -84,7 +84,7 @@ internal static class BackupMapper
         Error = Wire.OrNull(run.Error),
         Warning = Wire.OrNull(run.Warning),
         Note = Wire.OrNull(run.Note),
-        Removed = Wire.ListOrNull(run.Removed, one => new RemovedSnapshotDto { Id = one.Id, Time = one.Time }),
+        Removed = Wire.ListOrNull(run.Removed, old => new RemovedSnapshotDto { Id = old.Id, Time = old.Time }),
         CreatedAt = run.Meta.CreatedAt,
         UpdatedAt = run.Meta.UpdatedAt,
     };

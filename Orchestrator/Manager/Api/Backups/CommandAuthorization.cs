@@ -8,7 +8,7 @@ using Orchestrator.Manager.Api.TaskAccess;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Checks the author of a dump or restore command.</summary>
+/// <summary>Authorizes the caller to set a dump or restore command.</summary>
 internal static class CommandAuthorization
 {
     /// <returns>the value for <see cref="BackupSettings.CommandAccess"/></returns>

@@ -8,19 +8,19 @@ namespace Orchestrator.Manager.Api.Backups;
 internal sealed record RestorePreview(BackupRun Run, DateTimeOffset SnapshotTime);
 
 /// <summary>
-/// Runs the checks and the preparation of restores, and stores nothing. The target node reads the repository: the
-/// stored runs would not show that it is lost, or has newer snapshots than a restored cluster state knows.
+/// A dry run of restores, which stores nothing. The target node reads the repository, because the stored runs would
+/// not show that it is lost, or that it has newer snapshots than a restored cluster state knows.
 /// </summary>
 internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot state)
 {
-    /// <summary>An unreachable server costs its time limit only once for each node.</summary>
+    /// <summary>Caches failures, so that an unreachable server times out only once for each node.</summary>
     private readonly Dictionary<(NodeId, BackupRepository), ResticResult> _failures = [];
 
-    /// <param name="state">of one namespace</param>
+    /// <param name="state">scoped to one namespace</param>
     public static BackupRun? OpenRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
         .Values.FirstOrDefault(run => run is { IsRestore: true, IsOver: false } && run.Volume == volume);
 
-    /// <returns>the volume's own run first, and then those of its set</returns>
+    /// <returns>the volume's own run first, and then those of the volumes that are restored with it</returns>
     /// <exception cref="ApiException">the request would be refused</exception>
     /// <exception cref="BackupRunException">the restore would fail</exception>
     public async Task<RestorePreview[]> OfAsync(string volume, Node? target, CancellationToken ct)
@@ -43,14 +43,14 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
         var history = new SnapshotHistory(state, run.Namespace, plan.Listings);
         var members = new RestoreChoice(state, run, history) { WarnsOfSiblings = false }.Decide();
         return Array.ConvertAll(members, member => new RestorePreview(
-            member, history.SnapshotsOf(member.Source).First(one => one.Id == member.Snapshot).Time));
+            member, history.SnapshotsOf(member.Source).First(snapshot => snapshot.Id == member.Snapshot).Time));
     }
 
     private async Task<ResticResult> ListAsync(NodeId node, StepCall call, CancellationToken ct)
     {
         if (_failures.TryGetValue((node, call.Repository), out var known))
             return known;
-        // A stream with the id of a run in progress would cancel that run's own.
+        // A stream with the ID of a run in progress would cancel that run's stream.
         var request = call.Request with
         {
             RunId = "", Access = RepositorySecrets.Resolve(state, manager.Namespace, call.Repository),

@@ -121,8 +121,8 @@ internal sealed class CertificateEndpoints(ApiContext context)
         return new CertificateDto
         {
             Host = row.Host,
-            Source = CertificateWords.Of(status.Source),
-            State = CertificateWords.Of(status.State),
+            Source = CertificateEnums.Of(status.Source),
+            State = CertificateEnums.Of(status.State),
             Services = [.. services[row.Host].Order(StringComparer.Ordinal)],
             Origin = row.Current is { Origin.Length: > 0 } current ? current.Origin : null,
             Issuer = row.Current?.Issuer,

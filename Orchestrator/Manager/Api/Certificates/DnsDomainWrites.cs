@@ -78,7 +78,7 @@ internal static class DnsDomainWrites
     /// <summary>A provider's variables can make lego run programs and read files as root on a manager.</summary>
     private static void RequireAdministrator(Caller caller, string action)
     {
-        if (caller.LacksOf(new Grant(AccessRole.Admin, Namespaces.All)) is not null)
+        if (caller.FirstMissingPermission(new Grant(AccessRole.Admin, Namespaces.All)) is not null)
             throw ApiException.Forbidden($"only an administrator of the cluster can {action}");
     }
 

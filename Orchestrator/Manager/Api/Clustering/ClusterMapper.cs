@@ -44,7 +44,7 @@ internal static class ClusterMapper
     /// <exception cref="ApiException">a value is invalid or unsupported</exception>
     public static ClusterSpec Read(SwarmSpecDto dto, ClusterSpec current)
     {
-        RefuseUnavailable(dto);
+        RejectUnsupported(dto);
         var labels = Wire.Texts(dto.Labels);
         var read = current with
         {
@@ -89,7 +89,7 @@ internal static class ClusterMapper
         EncryptionConfig = new() { AutoLockManagers = spec.AutoLock },
     };
 
-    private static void RefuseUnavailable(SwarmSpecDto dto)
+    private static void RejectUnsupported(SwarmSpecDto dto)
     {
         if (dto.Name is not (null or "" or Cluster.DefaultName))
             throw ApiException.Bad($"swarm spec must be named \"{Cluster.DefaultName}\"");

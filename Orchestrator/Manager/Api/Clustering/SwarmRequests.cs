@@ -59,6 +59,6 @@ internal static class SwarmRequests
             : text;
     }
 
-    private static Availability Availability(string? word) =>
-        string.IsNullOrEmpty(word) ? Core.Model.Availability.Active : ApiWords.AvailabilityOf(word);
+    private static Availability Availability(string? value) =>
+        string.IsNullOrEmpty(value) ? Core.Model.Availability.Active : ApiEnums.AvailabilityOf(value);
 }

@@ -77,17 +77,17 @@ internal static class Lookups
 
     private static ApiException Ambiguous<T>(string kind, string text, T[] found) where T : IStoreObject
     {
-        var some = string.Join(", ", found.Take(MaxListed).Select(one => Describe(one)));
+        var list = string.Join(", ", found.Take(MaxListed).Select(match => Describe(match)));
         var more = found.Length > MaxListed ? ", …" : "";
-        return ApiException.Bad($"{kind} {text} is ambiguous ({found.Length} matches found): {some}{more}. Specify one "
+        return ApiException.Bad($"{kind} {text} is ambiguous ({found.Length} matches found): {list}{more}. Specify one "
             + $"by its ID{StaleNodeHint(found)}");
     }
 
-    private static string Describe(IStoreObject one) => one switch
+    private static string Describe(IStoreObject match) => match switch
     {
         Node node => $"{node.Id} ({node.Description.Hostname}, {node.Status.State.Word()})",
-        { UniqueName: { } name } => $"{one.Key} ({name})",
-        _ => one.Key,
+        { UniqueName: { } name } => $"{match.Key} ({name})",
+        _ => match.Key,
     };
 
     /// <summary>A host that rejoined is a new node, and its old node remains until a user removes it.</summary>

@@ -67,7 +67,7 @@ internal static class NodeRefusals
                 status.Role == LocalNodeRole.Worker ? ErrorCodes.NotManager : null);
     }
 
-    /// <param name="group">null while this host is no active manager</param>
+    /// <param name="group">null unless this host is an active manager</param>
     public static void RequireMayLeave(LocalNodeStatus status, GroupStatus? group, bool force)
     {
         if (status.Role == LocalNodeRole.Inactive)

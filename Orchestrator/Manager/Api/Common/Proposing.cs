@@ -13,7 +13,7 @@ internal static class Proposing
     /// <summary>The retry limit for conflicts with concurrent writers.</summary>
     public const int Attempts = 20;
 
-    /// <summary>The leader's own writes win every race against a follower's for as long as they keep coming.</summary>
+    /// <summary>High, because a follower's write loses every race while the leader keeps writing the row.</summary>
     private const int AttemptsOnSharedRow = 1000;
 
     public static Task<Applied> ProposeAsync(
@@ -27,7 +27,7 @@ internal static class Proposing
             : ProposeAsync(manager.Proposer, transaction, ct);
     }
 
-    /// <summary>For changes that have passed their admission on a scratch copy.</summary>
+    /// <summary>For changes that have already passed admission on a scratch copy of the state.</summary>
     public static async Task<bool> TryProposeAsync(
         this ManagerContext manager, Transaction transaction, CancellationToken ct) =>
         (await ProposeAsync(manager.Proposer, transaction, ct)).Accepted;
@@ -66,15 +66,15 @@ internal static class Proposing
     {
         if (!manager.IsScoped || !QuotaAdmission.Applies(manager.Store.Current, manager.Caller.Namespace))
             return await RetryAsync(manager, decide, reviews, attempts, ct);
-        var gate = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
-        await gate.WaitAsync(ct);
+        var quotaLock = manager.QuotaWrites.GetOrAdd(manager.Caller.Namespace, static _ => new(1));
+        await quotaLock.WaitAsync(ct);
         try
         {
             return await RetryAsync(manager, decide, reviews, Math.Max(attempts, AttemptsOnSharedRow), ct);
         }
         finally
         {
-            gate.Release();
+            quotaLock.Release();
         }
     }
 
@@ -97,7 +97,7 @@ internal static class Proposing
             if (applied.Accepted)
                 return [];
             subject = applied.Refusal?.Subject ?? "";
-            // This row also orders the writes of sharers and of services that gain host access.
+            // This row also orders the writes of services that gain host access, or share another's network or volumes.
             if (changes.Any(change => change.Value is AccessSettings))
                 attempts = Math.Max(attempts, AttemptsOnSharedRow);
         }

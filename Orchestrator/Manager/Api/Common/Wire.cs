@@ -15,7 +15,7 @@ internal static class Wire
     public static IReadOnlyList<TTo>? ListOrNull<TFrom, TTo>(ImmutableArray<TFrom> list, Func<TFrom, TTo> map) =>
         list.IsEmpty ? null : [.. list.Select(map)];
 
-    /// <summary>A null among the values counts as an empty text, as Go reads it.</summary>
+    /// <summary>A null item becomes an empty string, as in Go.</summary>
     public static ImmutableArray<string> Texts(IReadOnlyList<string>? list) =>
         list is null or [] ? [] : [.. list.Select(text => text ?? "")];
 

@@ -14,8 +14,8 @@ using Orchestrator.Manager.Api.Scheduling;
 namespace Orchestrator.Manager.Api.Containers;
 
 /// <summary>
-/// <c>POST /containers/create</c> on a cluster: survey the engines, reserve a node in the log, supply the image and
-/// the volumes, and create the container.
+/// <c>POST /containers/create</c> on a cluster: query the engines, reserve a node in the Raft log, supply the image
+/// and the volumes, and create the container.
 /// </summary>
 internal sealed class ContainerCreation(HttpContext http, ApiContext context, EngineView view, ContainerRequest request)
 {
@@ -63,7 +63,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         {
             var present = surveys.Found.First(survey => survey.Engine == engine).Value.Image;
             var supplying = ImageCopies.SupplyAsync(request.Image, source, engine, present, ct);
-            await KeepReservedAsync(supplying, ct);
+            await RenewReservationAsync(supplying, ct);
             var body = request.ToEngine(_id, engine.Name);
             body.Set("Image", await supplying);
             await CreateVolumesAsync(engine, ct);
@@ -90,7 +90,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
             context.Node.Status.NodeId);
         var usage = await UsagePlacement.ReadAsync(_manager, [request.Spec], ct);
         NodeId node = default;
-        // One at a time: of concurrent placements, the log would accept only one.
+        // Placements are serialized, because the Raft log would accept only one of several concurrent ones.
         await context.Placing.WaitAsync(ct);
         try
         {
@@ -109,8 +109,8 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
         }
     }
 
-    /// <summary>Renews the reservation while an image is copied, which can take longer than it lasts.</summary>
-    private async Task KeepReservedAsync(Task work, CancellationToken ct)
+    /// <summary>Renews the reservation while an image is copied, which can outlast the reservation.</summary>
+    private async Task RenewReservationAsync(Task work, CancellationToken ct)
     {
         while (true)
         {
@@ -127,7 +127,7 @@ internal sealed class ContainerCreation(HttpContext http, ApiContext context, En
     private async Task CreateVolumesAsync(NodeEngine engine, CancellationToken ct)
     {
         var state = _manager.Store.Current;
-        foreach (var volume in UnplacedVolumes(state).Where(one => CurrentCopies.Of(state, one.Name).Length == 0))
+        foreach (var volume in UnplacedVolumes(state).Where(item => CurrentCopies.Of(state, item.Name).Length == 0))
             await engine.CallAsync(HttpMethod.Post, "/volumes/create", new JsonObject
             {
                 ["Name"] = volume.Name,

@@ -16,7 +16,7 @@ internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, stri
         $"/containers/{Uri.EscapeDataString(Id)}{action}{http.Request.QueryString.ToUriComponent()}";
 }
 
-/// <summary>Finds the node of a container or an exec: in the cluster state if possible, else by asking all.</summary>
+/// <summary>Finds the node of a container or an exec, in the cluster state or else by querying all engines.</summary>
 internal static class ContainerLocator
 {
     private const int ShortId = 12;
@@ -48,7 +48,7 @@ internal static class ContainerLocator
         return results.Found is [var only, ..] ? only.Engine : throw results.NotFound(missing);
     }
 
-    /// <summary>A recorded container is no namesake: its name follows the record to another node.</summary>
+    /// <summary>Records whether an engine has a container of this name, other than the one in the state.</summary>
     public static void NoteName(EngineView view, NodeEngine engine, string name, bool exists)
     {
         var record = view.Manager?.Store.Current.Named(StoredKinds.Standalones, name);
@@ -74,7 +74,7 @@ internal static class ContainerLocator
         results.RequireUnique("container", text);
         var (holder, container) = results.Found is [var only] ? only : throw results.NotFound(missing);
         if (container.Text("Name") == $"/{text}")
-            RequireNoNamesake(view, results, text);
+            RequireUnambiguousName(view, results, text);
         view.Clients.Remember(container.Text("Id"), holder);
         return new(view, holder, container.Text("Id"));
     }
@@ -91,7 +91,7 @@ internal static class ContainerLocator
     /// An outage must not make an ambiguous name unique. A name that was given directly on an engine may exist on any
     /// node, so a write needs evidence that a down node lacks it.
     /// </summary>
-    private static void RequireNoNamesake(EngineView view, EngineResults<JsonNode> results, string name)
+    private static void RequireUnambiguousName(EngineView view, EngineResults<JsonNode> results, string name)
     {
         var needsEvidence = view.IsWrite && view.Manager!.Store.Current.Named(StoredKinds.Standalones, name) is null;
         foreach (var (engine, _) in results.Missing)

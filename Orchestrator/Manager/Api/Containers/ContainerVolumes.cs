@@ -6,10 +6,10 @@ namespace Orchestrator.Manager.Api.Containers;
 /// <summary>Keeps standalone containers on the current copies of their volumes.</summary>
 internal static class ContainerVolumes
 {
-    /// <summary>The names that were replaced with those of copies, separated by commas.</summary>
+    /// <summary>The volume names that were replaced with the names of their copies, separated by commas.</summary>
     private const string ResolvedLabel = "swarmnet.volume.names";
 
-    /// <summary>Rewrites the body of a creation.</summary>
+    /// <summary>Rewrites the body of a create request to mount the current copies.</summary>
     public static async Task MountCurrentAsync(EngineGuard guard, JsonObject body, CancellationToken ct)
     {
         var resolved = await guard.ResolveAsync(ContainerRequest.VolumesOf(body), ct);
@@ -29,7 +29,7 @@ internal static class ContainerVolumes
     }
 
     /// <summary>The mounts of an existing container cannot follow a restore, a move or a reset.</summary>
-    /// <param name="container">as inspected</param>
+    /// <param name="container">the engine's inspect response</param>
     public static async Task RequireCurrentAsync(EngineGuard guard, JsonNode container, CancellationToken ct)
     {
         var mounted = ContainerRequest.VolumesOf(container).ToArray();

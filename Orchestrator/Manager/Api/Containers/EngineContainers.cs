@@ -4,8 +4,7 @@ using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>Creates a container on one engine, which may be older than the client and has its own network names.
-/// </summary>
+/// <summary>Creates a container on one engine, which has its own network names and may have an older API.</summary>
 internal static class EngineContainers
 {
     /// <summary>The first API version that accepts several networks at creation.</summary>
@@ -50,8 +49,8 @@ internal static class EngineContainers
             return later;
         var (primary, all) = (body.Field("HostConfig").Text("NetworkMode"), endpoints.Members());
         endpoints.Clear();
-        foreach (var (name, endpoint) in all.Select(one => (Name: names.GetValueOrDefault(one.Key, one.Key), one.Value))
-            .OrderBy(one => one.Name != primary))
+        foreach (var (name, endpoint) in all.Select(e => (Name: names.GetValueOrDefault(e.Key, e.Key), e.Value))
+            .OrderBy(e => e.Name != primary))
         {
             (endpoint as JsonObject)?.Remove("NetworkID");
             if (endpoints.Count < limit)

@@ -3,10 +3,10 @@ using Orchestrator.Manager.Api.Engines;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>What one engine has of the things that a new container needs.</summary>
-/// <param name="Containers">all of them, as listed</param>
-/// <param name="Image">as inspected; null when the engine lacks it</param>
-/// <param name="Volumes">those of the request that exist there</param>
+/// <summary>One engine's containers, image, volumes and networks, for placing a new container.</summary>
+/// <param name="Containers">the engine's full container list</param>
+/// <param name="Image">the image's inspect response; null if the engine lacks it</param>
+/// <param name="Volumes">the requested volumes that exist on the engine</param>
 internal sealed record NodeSurvey(
     JsonNode[] Containers, JsonNode? Image, ImmutableArray<string> Volumes, IReadOnlyList<EngineNetwork> Networks)
 {

@@ -14,7 +14,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
 {
     private const int MaxRequests = 50_000;
 
-    private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(5);
 
     private delegate Task<DeploymentPlanDto> Handler(
         ManagerContext manager, DeploymentDto deployment, Func<List<DryRunRequest>> newCalls, CancellationToken ct);
@@ -34,19 +34,19 @@ internal sealed class DeploymentEndpoints(ApiContext context)
         var deployment = await RequestBody.ReadAsync(http, DeploymentJson.Wire.DeploymentDto, DeploymentDto.MaxBytes);
         var requests = deployment.Requests ?? [];
         Validate(requests);
-        using var timeout = new CancellationTokenSource(TimeLimit, manager.Time);
+        using var timeout = new CancellationTokenSource(MaxDuration, manager.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, http.RequestAborted);
         try
         {
             var plan = await handler(
                 manager, deployment,
-                () => [.. requests.Select(one => new DryRunRequest(http, routes, one, deployment.Placement))],
+                () => [.. requests.Select(item => new DryRunRequest(http, routes, item, deployment.Placement))],
                 limit.Token);
             await Respond.JsonAsync(http, plan, DeploymentJson.Wire.DeploymentPlanDto);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
-            throw ApiException.Unavailable($"the deployment was not validated within {TimeLimit.TotalMinutes:0} "
+            throw ApiException.Unavailable($"the deployment was not validated within {MaxDuration.TotalMinutes:0} "
                 + "minutes: split it, or check the admission plugins with swarmnet plugin ls");
         }
     }
@@ -86,7 +86,7 @@ internal sealed class DeploymentEndpoints(ApiContext context)
                 continue;
             foreach (var index in commit.Deferred)
                 plan.Results[index].Deferred = true;
-            foreach (var index in order.Where(one => plan.Results[one] is { Status: null } or { Deferred: true }))
+            foreach (var index in order.Where(item => plan.Results[item] is { Status: null } or { Deferred: true }))
                 await calls[index].CompleteAsync(manager, ct);
             plan.Revisions = commit.Revisions.ToDictionary(pair => Namespaces.FromStored(pair.Key), pair => pair.Value);
             plan.Warnings = commit.Warnings;
@@ -98,11 +98,11 @@ internal sealed class DeploymentEndpoints(ApiContext context)
     private static IEnumerable<string> NamespacesOf(List<DryRunRequest> calls) =>
         calls.Where(call => call.IsInNamespace).Select(call => call.Namespace).Distinct();
 
-    /// <summary>The client has chosen its requests by what the stack had, and what it lacked.</summary>
+    /// <summary>Fails if the stack has changed since the version (Basis) from which the client planned.</summary>
     private static void RequireBasis(DeploymentDto deployment, List<DryRunRequest> calls, ScratchCluster scratch)
     {
         if (deployment is { Stack: { } stack, Basis: { } basis } && NamespacesOf(calls)
-            .SelectMany(space => new StackRevisions(scratch.Start.In(space), stack).All)
+            .SelectMany(ns => new StackRevisions(scratch.Start.In(ns), stack).All)
             .Any(revision => revision.Meta.Version > basis && !revision.IsExternal))
             throw ApiException.Conflict(
                 $"another deployment has changed stack {stack} meanwhile", ErrorCodes.DeploymentOutdated);

@@ -3,11 +3,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <param name="Name">of the object, as in <see cref="ApiException.ConflictsWith"/></param>
-/// <param name="RunAsync">is called repeatedly, on different states</param>
+/// <param name="Name">the object's name, as in <see cref="ApiException.ConflictsWith"/></param>
+/// <param name="RunAsync">performs the write; called repeatedly, on different states</param>
 internal sealed record DeploymentWrite(string Name, Func<ManagerContext, Task> RunAsync)
 {
-    /// <summary>As stored.</summary>
+    /// <summary>The namespace in its stored form.</summary>
     public string Namespace { get; init; } = "";
 
     /// <summary>One of <see cref="DeploymentPhases"/>.</summary>

@@ -28,7 +28,7 @@ internal sealed class DryRunRequest(
 
     public string Name { get; } = request.Name ?? "";
 
-    /// <summary>As stored.</summary>
+    /// <summary>The namespace in its stored form.</summary>
     public string Namespace => Namespaces.ToStored(_caller.Namespace);
 
     public bool WritesService => request.Action is DeploymentRoutes.CreateService or DeploymentRoutes.UpdateService;
@@ -48,7 +48,7 @@ internal sealed class DryRunRequest(
         RemovedKind = request.Action?.Split(' ') is ["remove", var kind] ? kind : null,
     };
 
-    /// <summary>After the deployment is stored: does what the route does outside of the store.</summary>
+    /// <summary>Performs the route's side effects outside the store, once the deployment is stored.</summary>
     public async Task CompleteAsync(ManagerContext manager, CancellationToken ct)
     {
         if (_result.Skipped)
@@ -60,10 +60,10 @@ internal sealed class DryRunRequest(
         manager.Audit?.Parts.Add(new(Permission, _caller.Namespace, Name, line));
         if (request.Action != DeploymentRoutes.SetBackupPolicy)
             return;
-        var own = manager with { Caller = _caller };
-        var state = own.State;
+        var scoped = manager with { Caller = _caller };
+        var state = scoped.State;
         if (state.All(StoredKinds.BackupPolicies).GetValueOrDefault(BackupPolicy.KeyOf(Namespace, Name)) is { } policy)
-            _result.Warnings = [.. await BackupDiagnosis.WarningsAsync(own, state, policy, ct)];
+            _result.Warnings = [.. await BackupDiagnosis.WarningsAsync(scoped, state, policy, ct)];
     }
 
     private async Task RunAsync(ManagerContext scratch, CancellationToken ct)

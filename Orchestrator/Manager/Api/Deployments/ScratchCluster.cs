@@ -6,7 +6,7 @@ using Orchestrator.Raft;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>A private copy of the state that accepts writes as the log would. No controller acts on it.</summary>
+/// <summary>A private copy of the state that applies writes as the Raft log would, without controllers.</summary>
 internal sealed class ScratchCluster : IProposer
 {
     private readonly StateStore _store = new();
@@ -24,17 +24,17 @@ internal sealed class ScratchCluster : IProposer
 
     public ManagerContext Manager { get; }
 
-    /// <summary>Of all namespaces, as is <see cref="State"/>.</summary>
+    /// <summary>The initial state. Like <see cref="State"/>, it covers all namespaces.</summary>
     public StateSnapshot Start { get; }
 
     public StateSnapshot State => _store.Current;
 
-    /// <summary>All writes as one, which the log accepts unless an object that they have read has changed.</summary>
+    /// <summary>All writes as one transaction, which is rejected if an object that they read has changed.</summary>
     public Transaction Writes => Transaction.Join(_accepted, Start.Index) with { At = Manager.Time.GetUtcNow() };
 
     public ReconcileContext ContextIn(string space) => new(State.In(space), Manager.Time.GetUtcNow(), Manager.Ids);
 
-    /// <returns>undoes the writes after this call</returns>
+    /// <returns>an action that undoes all later writes</returns>
     public Action Checkpoint()
     {
         var (state, accepted) = (State, _accepted);
@@ -45,7 +45,7 @@ internal sealed class ScratchCluster : IProposer
         };
     }
 
-    /// <summary>For changes that were decided on <see cref="State"/>, and need no admission.</summary>
+    /// <summary>Applies changes that were computed from <see cref="State"/> and need no admission.</summary>
     public void Apply(IEnumerable<Change> changes)
     {
         var refusal = Apply(new Transaction { Changes = [.. changes] });

@@ -5,17 +5,20 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Deployments;
 
-/// <summary>Finds an order in which all writes of a deployment are accepted, by trying them.</summary>
+/// <summary>
+/// Finds an order in which all writes of a deployment are accepted, by trying them on a scratch cluster. Changes run
+/// before removals (pruning). A removal moves forward only if a change is refused without it.
+/// </summary>
 internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<DeploymentWrite> writes)
 {
     private readonly SortedDictionary<int, ApiException> _refusals = [];
     private readonly List<int> _order = [];
     private Func<List<int>> _undoPruning = () => [];
 
-    /// <summary>By index, the outcome of each write's last attempt.</summary>
+    /// <summary>By write index, the error of each write whose last attempt was refused.</summary>
     public IReadOnlyDictionary<int, ApiException> Refusals => _refusals;
 
-    /// <summary>A pruned service gives up the routes that others claim, instead of being removed first.</summary>
+    /// <summary>A pruned service releases the routes that other services need, and is not removed first.</summary>
     public bool ReleasesRoutes { get; init; }
 
     /// <summary>Leaves the result of the deployment in the scratch cluster.</summary>
@@ -73,7 +76,7 @@ internal sealed class WriteOrder(ScratchCluster scratch, IReadOnlyList<Deploymen
         }
     }
 
-    /// <param name="removals">loses those that had to run</param>
+    /// <param name="removals">the removals that had to run early are taken out of this list</param>
     private async Task<bool> UnblockAsync(List<int> blocked, List<int> removals, CancellationToken ct)
     {
         // With everything pruned, the remaining refusals are final, and the order of the other writes is known.

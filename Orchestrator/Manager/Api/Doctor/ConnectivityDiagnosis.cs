@@ -3,13 +3,13 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>What a host's own part in the networks means. Pure.</summary>
+/// <summary>Turns a host's network checks into findings. A "way" is the path to another node. Pure.</summary>
 internal static class ConnectivityDiagnosis
 {
     private const string Check = "traffic";
 
-    /// <summary>Others are as many more lines of the same.</summary>
-    private const int MostNamed = 10;
+    /// <summary>The limit per kind of finding. Further nodes would only repeat the message.</summary>
+    private const int MaxListed = 10;
 
     public static IEnumerable<Finding> Of(NetworkFacts facts)
     {
@@ -24,9 +24,9 @@ internal static class ConnectivityDiagnosis
         [
             .. facts.LacksRules ? [OfRules()] : (Finding[])[],
             .. facts.BandwidthError.Length > 0 ? [OfBandwidth(facts.BandwidthError)] : (Finding[])[],
-            .. Some(facts.Ways.Where(way => way.Longest == 0), way => OfSilence(way, facts.DataPort)),
-            .. Some(
-                facts.Ways.Where(way => way.Longest > 0 && way.Longest < facts.TaskMtu), way => OfLength(way, facts)),
+            .. Capped(facts.Ways.Where(way => way.Longest == 0), way => OfUnreachable(way, facts.DataPort)),
+            .. Capped(
+                facts.Ways.Where(way => way.Longest > 0 && way.Longest < facts.TaskMtu), way => OfMtu(way, facts)),
         ];
         return found.Length > 0 ? found : [new Finding(Severity.Ok, Check, facts.Ways.Length switch
         {
@@ -46,7 +46,7 @@ internal static class ConnectivityDiagnosis
         "published ports are unreachable on this host until the rules are restored, within 30 seconds",
         "do not flush other programs' rules: reload only your firewall's rules instead of 'nft flush ruleset'");
 
-    private static Finding OfSilence(WayFacts way, int port) => way.IsHeard
+    private static Finding OfUnreachable(PeerPath way, int port) => way.IsHeard
         ? new Finding(Severity.Error, Check,
             $"this host's firewall drops incoming traffic on UDP {port} from the node at {way.Address}",
             "tasks on the two nodes cannot reach each other, and published ports cannot reach that node's tasks",
@@ -59,17 +59,17 @@ internal static class ConnectivityDiagnosis
             $"allow UDP {port} from this host on that node, and in firewalls and cloud rules between the two; swarmnet "
             + "doctor on that node shows whether its own firewall drops the traffic");
 
-    private static Finding OfLength(WayFacts way, NetworkFacts facts) => new(Severity.Error, Check,
+    private static Finding OfMtu(PeerPath way, NetworkFacts facts) => new(Severity.Error, Check,
         string.Create(CultureInfo.InvariantCulture,
             $"the path to the node at {way.Address} carries task packets of up to {way.Longest} bytes, "
                 + $"but the task MTU is {facts.TaskMtu}"),
         "small responses arrive, but large ones hang",
         "set the network interface of both hosts to the path MTU: ip link set dev eth0 mtu "
-        + Fitting(facts.DeviceMtu - facts.TaskMtu + way.Longest).ToString(CultureInfo.InvariantCulture));
+        + SafeMtu(facts.DeviceMtu - facts.TaskMtu + way.Longest).ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Bridges let 4 bytes more through than they carry for sure, for the tag of a VLAN.</summary>
-    private static int Fitting(int longest) => longest / 10 * 10;
+    /// <summary>Rounds down: a bridge passes 4 bytes more than its MTU, to allow for a VLAN tag.</summary>
+    private static int SafeMtu(int longest) => longest / 10 * 10;
 
-    private static IEnumerable<Finding> Some(IEnumerable<WayFacts> ways, Func<WayFacts, Finding> finding) =>
-        ways.Take(MostNamed).Select(finding);
+    private static IEnumerable<Finding> Capped(IEnumerable<PeerPath> paths, Func<PeerPath, Finding> finding) =>
+        paths.Take(MaxListed).Select(finding);
 }

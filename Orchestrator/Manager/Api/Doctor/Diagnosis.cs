@@ -47,11 +47,11 @@ public static class Diagnosis
             "it does not count towards the quorum, and the other managers treat its node as down",
             "run swarmnet unlock; swarmnet unlock-key on a running manager shows the key"),
         { Error.Length: > 0 } node => new Finding(
-            Severity.Error, "node", $"this {Word(node.Role)} is not working: {node.Error}",
+            Severity.Error, "node", $"this {Noun(node.Role)} is not working: {node.Error}",
             "this host does not participate in the cluster until the error is resolved",
             "check the daemon's log: journalctl -u swarmnet"),
         { Role: LocalNodeRole.Inactive } => new Finding(Severity.Ok, "node", "this host is not part of a cluster"),
-        var node => new Finding(Severity.Ok, "node", $"this host is a {Word(node.Role)}, node {node.NodeId?.Value}"),
+        var node => new Finding(Severity.Ok, "node", $"this host is a {Noun(node.Role)}, node {node.NodeId?.Value}"),
     };
 
     private static Finding OfFlush(DiskFacts disk)
@@ -60,11 +60,11 @@ public static class Diagnosis
             return new Finding(Severity.Error, "flush", $"cannot write durably to {disk.Directory}: {disk.Error}",
                 "writes could be lost, so none are acknowledged: a manager stops, a worker forgets its tasks",
                 "check the kernel log (dmesg), free disk space or replace the disk, then restart the daemon");
-        var what = string.Create(
+        var summary = string.Create(
             CultureInfo.InvariantCulture, $"a write is durable after {flush.TotalMilliseconds:0.0} ms");
         if (flush < SlowFlush)
-            return new Finding(Severity.Ok, "flush", what);
-        return new Finding(flush < CriticalFlush ? Severity.Warn : Severity.Error, "flush", what,
+            return new Finding(Severity.Ok, "flush", summary);
+        return new Finding(flush < CriticalFlush ? Severity.Warn : Severity.Error, "flush", summary,
             "every cluster change waits for the disk, and a manager this slow may lose leadership",
             $"put {disk.Directory} on a local SSD that nothing else writes to");
     }
@@ -72,32 +72,32 @@ public static class Diagnosis
     private static Finding OfSpace(DiskFacts disk)
     {
         var percent = 100.0 * disk.FreeBytes / disk.TotalBytes;
-        var what = string.Create(
+        var summary = string.Create(
             CultureInfo.InvariantCulture, $"{disk.FreeBytes / MiB} MiB ({percent:0} %) are free at {disk.Directory}");
         var severity = disk.FreeBytes < CriticalFree ? Severity.Error
             : disk.FreeBytes < LowFree || percent < LowPercent ? Severity.Warn
             : Severity.Ok;
         return severity == Severity.Ok
-            ? new Finding(severity, "space", what)
-            : new Finding(severity, "space", what,
+            ? new Finding(severity, "space", summary)
+            : new Finding(severity, "space", summary,
                 "a daemon whose disk is full stops; its tasks keep running, unmanaged",
                 "remove old images (docker image prune) or task logs, or use a larger disk");
     }
 
     private static Finding OfCertificate(CertificateFacts certificate, DateTimeOffset now)
     {
-        var left = certificate.NotAfter - now;
+        var remaining = certificate.NotAfter - now;
         var until = certificate.NotAfter.UtcDateTime.ToString("yyyy-MM-dd HH:mm", CultureInfo.InvariantCulture);
         if (now < certificate.NotBefore)
             return new Finding(Severity.Error, "certificate", "this node's certificate is not valid yet",
                 "other nodes reject this node", "correct this host's clock");
-        if (left <= TimeSpan.Zero)
+        if (remaining <= TimeSpan.Zero)
             return new Finding(Severity.Error, "certificate", $"this node's certificate expired at {until} UTC",
                 "other nodes reject this node",
                 "correct the clock if it is wrong; otherwise restart the daemon on a manager\n"
                 + $"on a worker, {ContactDiagnosis.Rejoin}");
         // Renewal starts at 50 to 80 % of the lifetime, so by now it has been failing for some time.
-        return left < (certificate.NotAfter - certificate.NotBefore) / 5
+        return remaining < (certificate.NotAfter - certificate.NotBefore) / 5
             ? new Finding(Severity.Warn, "certificate", $"this node's certificate expires at {until} UTC",
                 "renewal is overdue, and other nodes reject this node once the certificate expires",
                 "check that the cluster has a leader and this host can reach it; the daemon's log shows what failed")
@@ -129,7 +129,7 @@ public static class Diagnosis
             "other nodes may not reach this node or its tasks",
             string.Join('\n', firewall.Commands.Prepend("run as root on this node:")));
 
-    private static string Word(LocalNodeRole role) => role switch
+    private static string Noun(LocalNodeRole role) => role switch
     {
         LocalNodeRole.Manager => "manager",
         LocalNodeRole.Worker => "worker",

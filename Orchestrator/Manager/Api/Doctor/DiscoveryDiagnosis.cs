@@ -2,7 +2,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>Of a daemon with <c>--discovery</c>. Problems are empty if there are none.</summary>
+/// <summary>The status of a daemon with <c>--discovery</c>. An empty string means no problem.</summary>
 public sealed record DiscoveryFacts
 {
     public required string Url { get; init; }

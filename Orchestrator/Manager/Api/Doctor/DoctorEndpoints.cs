@@ -13,10 +13,10 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>The checks of this host, the cluster's problems, and advice on its configuration.</summary>
+/// <summary>Serves this host's checks, the cluster's problems, and configuration advice.</summary>
 internal sealed class DoctorEndpoints(ApiContext context)
 {
-    private const int MaxOfKind = 20;
+    private const int MaxPerKind = 20;
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -39,8 +39,8 @@ internal sealed class DoctorEndpoints(ApiContext context)
             var advice = await AdviceAsync(manager, http.RequestAborted);
             findings.AddRange(advice.Where(finding => !known.Contains(finding.What)).Select(FindingMapper.Write));
         }
-        var ofPlugins = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
-        findings.AddRange(ofPlugins.Select(FindingMapper.Write));
+        var pluginFindings = await PluginDiagnosis.RunAsync(context, context.Manager, http.RequestAborted);
+        findings.AddRange(pluginFindings.Select(FindingMapper.Write));
         await Respond.JsonAsync(http, findings, WireJson.Default.IReadOnlyListFindingDto);
     }
 
@@ -49,12 +49,12 @@ internal sealed class DoctorEndpoints(ApiContext context)
         var problems = ClusterProblems.Of(manager.Store.Current, manager.Group.Status, manager.Time.GetUtcNow());
         foreach (var kind in problems.Where(problem => !IsCheckedLocally(problem, facts)).GroupBy(one => one.KindName))
         {
-            foreach (var problem in kind.Take(MaxOfKind))
+            foreach (var problem in kind.Take(MaxPerKind))
                 yield return FindingMapper.Write(problem.Finding) with { Problem = problem.Id };
-            if (kind.Skip(MaxOfKind).FirstOrDefault() is { Finding: var omitted })
+            if (kind.Skip(MaxPerKind).FirstOrDefault() is { Finding: var omitted })
                 yield return FindingMapper.Write(new Finding(omitted.Severity, omitted.Check,
                     $"there are {kind.Count()} problems of the kind {kind.Key}",
-                    $"only the first {MaxOfKind} are listed", "solve these first, or see the web UI"));
+                    $"only the first {MaxPerKind} are listed", "solve these first, or see the web UI"));
         }
     }
 

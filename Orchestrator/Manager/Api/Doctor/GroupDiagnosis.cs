@@ -23,21 +23,21 @@ internal static class GroupDiagnosis
     {
         var quorum = (group.Voters / 2) + 1;
         var margin = group.Reachable - quorum;
-        var what = $"{Managers(group.Voters)}, {group.Reachable} reachable: ";
+        var summary = $"{Managers(group.Voters)}, {group.Reachable} reachable: ";
         if (margin < 0)
-            return new Finding(Severity.Error, "quorum", $"{what}{quorum} are needed for a quorum",
+            return new Finding(Severity.Error, "quorum", $"{summary}{quorum} are needed for a quorum",
                 "nothing can be changed, and lost tasks are not replaced; running tasks keep running",
                 "restore the other managers; if they are permanently lost: swarmnet init --force-new-cluster on "
                 + "one manager");
         if (!group.HasLeader)
-            return new Finding(Severity.Error, "quorum", $"{what}there is no leader",
+            return new Finding(Severity.Error, "quorum", $"{summary}there is no leader",
                 "nothing can be changed until a leader is elected",
                 "wait a few seconds; if this persists, check that all managers can reach each other in both "
                 + "directions");
-        what += margin == 0 ? "none may fail" : $"{margin} may fail";
+        summary += margin == 0 ? "none may fail" : $"{margin} may fail";
         if (margin > 0 && group.Reachable == group.Voters)
-            return new Finding(Severity.Ok, "quorum", what);
-        return new Finding(Severity.Warn, "quorum", what,
+            return new Finding(Severity.Ok, "quorum", summary);
+        return new Finding(Severity.Warn, "quorum", summary,
             margin > 0 ? "fault tolerance is reduced" : "the next failure blocks all cluster changes",
             group.Voters < 3 ? "run three or five managers: swarmnet join-token manager"
             : "bring the missing managers back, or remove them and add new ones: swarmnet node replace NODE");

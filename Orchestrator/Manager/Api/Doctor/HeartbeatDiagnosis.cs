@@ -6,21 +6,19 @@ namespace Orchestrator.Manager.Api.Doctor;
 /// <summary>How soon the cluster notices that a host is lost. Pure.</summary>
 internal static class HeartbeatDiagnosis
 {
-    /// <summary>
-    /// Nothing unless the heartbeat is that of earlier versions: a cluster keeps it until somebody changes it.
-    /// </summary>
+    /// <summary>Warns if the cluster still has the default heartbeat period of earlier versions.</summary>
     public static IEnumerable<Finding> Of(Cluster? cluster)
     {
         if (cluster is null || cluster.Spec.HeartbeatPeriod != Defaults.HeartbeatPeriod
             || cluster.Spec.Labels.ContainsKey(LabelNames.DownAfter))
             yield break;
-        var now = SilenceLimits.Of(cluster.Spec, nodes: 0).Down;
-        var then = Defaults.NewHeartbeatPeriod * Defaults.HeartbeatGrace;
+        var current = SilenceLimits.Of(cluster.Spec, nodes: 0).Down;
+        var newer = Defaults.NewHeartbeatPeriod * Defaults.HeartbeatGrace;
         yield return new Finding(Severity.Warn, "heartbeat",
-            $"a failed node is detected after {now.TotalSeconds:0} s, the default of earlier versions",
-            $"its tasks are unavailable for that long; new clusters detect a failure after {then.TotalSeconds:0} s",
+            $"a failed node is detected after {current.TotalSeconds:0} s, the default of earlier versions",
+            $"its tasks are unavailable for that long; new clusters detect a failure after {newer.TotalSeconds:0} s",
             $"swarmnet update --dispatcher-heartbeat {Text(Defaults.NewHeartbeatPeriod)}, or to keep the current "
-            + $"timeout: swarmnet update --down-after {Text(now)}");
+            + $"timeout: swarmnet update --down-after {Text(current)}");
     }
 
     private static string Text(TimeSpan time) => DurationSyntax.Format(time.Ticks * TimeSpan.NanosecondsPerTick);

@@ -30,12 +30,12 @@ public sealed record HostFacts
     public ImmutableArray<FirewallFacts> Firewalls { get; init; } = [];
 }
 
-/// <param name="Manager">the last one that was tried, <c>ip:port</c></param>
+/// <param name="Manager">the last manager that was tried, as <c>ip:port</c></param>
 /// <param name="IsClone">another host is connected as this node</param>
 public sealed record DisconnectionFacts(string Manager, string Error, bool IsClone);
 
 /// <summary>An active ufw or firewalld.</summary>
-/// <param name="Commands">add the rules that the node lacks</param>
+/// <param name="Commands">the commands that add the missing rules</param>
 public sealed record FirewallFacts(string Name, IReadOnlyList<string> Commands);
 
 /// <summary>The disk that holds the data directory.</summary>
@@ -61,7 +61,7 @@ public sealed record EngineFacts
     /// <summary><c>docker</c> or <c>process</c>; empty when none could be chosen.</summary>
     public string Runtime { get; init; } = "";
 
-    /// <summary>Why it cannot start tasks now; empty when it can.</summary>
+    /// <summary>Why the runtime cannot start tasks now; empty when it can.</summary>
     public string Error { get; init; } = "";
 
     /// <summary>Why the node's disk counts as full; empty if it does not.</summary>

@@ -16,7 +16,7 @@ internal static class NetworkDiagnosis
 
     private const int MaxListed = 10;
 
-    /// <summary>Only route conflicts for a cluster that uses no networks.</summary>
+    /// <summary>Reports only route conflicts if the cluster uses no networks.</summary>
     public static IEnumerable<Finding> Of(StateSnapshot state)
     {
         if (state.Cluster is not { } cluster || !NodeProblems.UsesNetworks(state))
@@ -38,11 +38,11 @@ internal static class NetworkDiagnosis
         var used = state.Networks.Values.SelectMany(Subnets.Of).Where(subnet => pools.Any(subnet.Overlaps))
             .Sum(subnet => SubnetsIn(subnet, spec.SubnetSize));
         var percent = Percent(used, all);
-        var what = string.Create(CultureInfo.InvariantCulture,
+        var summary = string.Create(CultureInfo.InvariantCulture,
             $"networks use {used} of the {all} subnets of {string.Join(", ", pools)}");
         return percent < NearlyFullPercent
-            ? new Finding(Severity.Ok, "addresses", what)
-            : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses", what,
+            ? new Finding(Severity.Ok, "addresses", summary)
+            : new Finding(percent < FullPercent ? Severity.Warn : Severity.Error, "addresses", summary,
                 percent < FullPercent ? "the address pool is almost full"
                     : "no network can be created without --subnet",
                 "remove unused networks (swarmnet network prune), or choose subnets outside the pool with --subnet");
@@ -90,12 +90,12 @@ internal static class NetworkDiagnosis
                 "such nodes get no tasks that use a network, and their published ports reach no tasks",
                 "upgrade swarmnet on each listed node");
         var encrypted = state.Networks.Values.Where(network => network.Spec.IsEncrypted).ToArray();
-        var unencrypted = OpenNodes.Of(state);
+        var unencrypted = NoEncryption.Of(state);
         if (encrypted.Length > 0 && unencrypted.Length > 0)
             yield return new Finding(Severity.Error, "encryption",
-                $"{OpenNodes.Describe(unencrypted)}, and network{(encrypted.Length == 1 ? "" : "s")} {string.Join(
+                $"{NoEncryption.Describe(unencrypted)}, and network{(encrypted.Length == 1 ? "" : "s")} {string.Join(
                     ", ", encrypted.Take(MaxListed).Select(network => network.UniqueName))} must be encrypted",
-                "tasks on such a network wait until every node can encrypt", OpenNodes.Remedy);
+                "tasks on such a network wait until every node can encrypt", NoEncryption.Remedy);
     }
 
     /// <summary>A block smaller than a subnet counts as a whole one, because the rest cannot be allocated.</summary>

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>The clients of all engines that this daemon reaches. They connect only when they are used.</summary>
+/// <summary>Holds the clients of all Docker engines that this daemon can reach. They connect on first use.</summary>
 internal sealed class EngineDirectory(ApiContext context) : IDisposable
 {
     private const int MaxLocations = 10_000;
@@ -52,11 +52,11 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
                 engines.Add(engine);
             }
         }
-        engines.Sort((one, other) => string.CompareOrdinal(one.Name, other.Name));
+        engines.Sort((first, other) => string.CompareOrdinal(first.Name, other.Name));
         return new EngineView(this, manager, engines.ToImmutable());
     }
 
-    /// <summary>Caches the node of a container or an exec. Their full ids never move.</summary>
+    /// <summary>Caches the node of a container or an exec. A full id never moves to another node.</summary>
     public void Remember(string id, NodeEngine engine)
     {
         if (_locations.Count >= MaxLocations)

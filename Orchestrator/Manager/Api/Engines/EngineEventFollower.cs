@@ -28,7 +28,7 @@ internal sealed class EngineEventFollower(HttpContext http, ApiContext context, 
     {
         var view = context.Engines.For(http);
         var started = Task.WhenAll(view.Engines.Select(engine => Follow(view, engine, ct).Started.Task));
-        await started.WaitAsync(view.IsCluster ? EngineView.ListPatience : NodeEngine.PingTimeout, context.Time, ct)
+        await started.WaitAsync(view.IsCluster ? EngineView.ListTimeout : NodeEngine.PingTimeout, context.Time, ct)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!view.IsCluster && _followed[view.Local].Cursor.Error is { } error)
             throw error;

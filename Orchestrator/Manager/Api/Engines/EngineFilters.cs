@@ -21,12 +21,12 @@ internal static class EngineFilters
         HttpContext http, ListFilters filters, Func<string, IEnumerable<string>>? change = null)
     {
         var query = new QueryBuilder(http.Request.Query.Where(argument => argument.Key != "filters"));
-        var kept = new JsonObject();
+        var forwarded = new JsonObject();
         foreach (var key in filters.Keys.Where(key => key != Node))
-            kept[key] = new JsonObject((change?.Invoke(key) ?? filters[key]).Distinct()
+            forwarded[key] = new JsonObject((change?.Invoke(key) ?? filters[key]).Distinct()
                 .Select(value => KeyValuePair.Create(value, (JsonNode?)true)));
-        if (kept.Count > 0)
-            query.Add("filters", kept.ToJsonString());
+        if (forwarded.Count > 0)
+            query.Add("filters", forwarded.ToJsonString());
         return http.Request.Path.ToUriComponent() + query.ToQueryString().ToUriComponent();
     }
 }

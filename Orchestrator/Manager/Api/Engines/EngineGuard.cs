@@ -7,7 +7,9 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>Applies the cluster's state to the Docker requests for one engine, which knows only its containers.
+/// <summary>
+/// Checks Docker requests for one engine against the cluster's state, because the engine knows only its containers.
+/// A pin is a container that never runs and protects an image from pruning.
 /// </summary>
 internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
 {
@@ -34,7 +36,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
             throw ApiException.Conflict(refusal, ErrorCodes.InUse);
     }
 
-    /// <param name="image">as inspected</param>
+    /// <param name="image">the engine's inspect response</param>
     public async Task RequireUnusedImageAsync(string name, JsonNode image, CancellationToken ct)
     {
         var kept = await KeptImagesAsync(ct);
@@ -45,7 +47,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         await UnpinAsync(kept, [image], ct);
     }
 
-    /// <summary>Frees those of the images that are no longer in use, before their node notices that.</summary>
+    /// <summary>Removes the pins of images that are no longer in use, without waiting for their node.</summary>
     public async Task UnpinAsync(KeptImages kept, IEnumerable<JsonNode> images, CancellationToken ct)
     {
         var unused = images.Where(image => kept.UseOf(image) is null).Select(image => image.Text("Id")).ToHashSet();

@@ -29,7 +29,7 @@ internal sealed class EngineHostEndpoints(ApiContext context)
 
     private Task ForwardAsync(HttpContext http) => context.Engines.For(http).Local.ForwardAsync(http);
 
-    /// <summary>Not a call with a timeout: measuring large volumes takes long.</summary>
+    /// <summary>Has no timeout, because measuring large volumes is slow.</summary>
     private async Task DiskUsageAsync(HttpContext http)
     {
         var (engine, ct) = (context.Engines.For(http).Local, http.RequestAborted);

@@ -39,8 +39,7 @@ internal static class EngineProxy
         await RelayAsync(http, response);
     }
 
-    /// <summary>Forwards a request whose connection carries raw bytes in both directions after the response's head.
-    /// </summary>
+    /// <summary>Forwards a request whose connection carries raw bytes both ways after the response headers.</summary>
     public static async Task HijackAsync(this NodeEngine engine, HttpContext http, string? target = null)
     {
         var client = http.Features.Get<RawConnection>()
@@ -54,11 +53,11 @@ internal static class EngineProxy
             request.Headers.TryAddWithoutValidation("Upgrade", protocol);
             request.Headers.TryAddWithoutValidation("Connection", "Upgrade");
         }
-        var (response, connection) = await engine.SendAloneAsync(request, http.RequestAborted);
+        var (response, connection) = await engine.SendUnpooledAsync(request, http.RequestAborted);
         await using (connection)
         using (response)
         {
-            // A client that does not ask for the upgrade gets a 200 without a length.
+            // A client that does not request the upgrade gets a 200 without a length.
             if (response.StatusCode == HttpStatusCode.SwitchingProtocols
                 || (response is { StatusCode: HttpStatusCode.OK, Content.Headers.ContentLength: null }
                     && response.Headers.TransferEncodingChunked != true))
@@ -110,7 +109,7 @@ internal static class EngineProxy
             observe = new EngineProgress(http).Observe;
             http.Response.ContentLength = null; // with a length, the audit entry would precede the outcome
         }
-        // `docker run` starts its container only after the head of `wait`.
+        // `docker run` starts its container only after it receives the response headers of `wait`.
         if (http.Response.ContentLength is null)
             await Respond.BeginAsync(http, http.Response.ContentType ?? Respond.JsonType);
         try
@@ -127,15 +126,15 @@ internal static class EngineProxy
     private static async Task SpliceAsync(
         HttpContext http, IDuplexPipe client, HttpResponseMessage response, Stream engine)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
         var head = $"HTTP/1.1 {(int)response.StatusCode} {response.ReasonPhrase}\r\n"
             + string.Concat(HeadersOf(response).Select(header => $"{header.Name}: {header.Value}\r\n")) + "\r\n";
-        var input = ForwardInputAsync(client.Input, engine, life.Token);
+        var input = ForwardInputAsync(client.Input, engine, stop.Token);
         try
         {
-            await client.Output.WriteAsync(Encoding.Latin1.GetBytes(head), life.Token);
+            await client.Output.WriteAsync(Encoding.Latin1.GetBytes(head), stop.Token);
             await using var output = client.Output.AsStream(leaveOpen: true);
-            await StreamCopy.CopyAsync(await response.Content.ReadAsStreamAsync(life.Token), output, life.Token);
+            await StreamCopy.CopyAsync(await response.Content.ReadAsStreamAsync(stop.Token), output, stop.Token);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
         {
@@ -143,7 +142,7 @@ internal static class EngineProxy
         }
         finally
         {
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await input.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             http.Abort();
         }

@@ -12,10 +12,10 @@ internal sealed record EngineView(
     EngineDirectory Clients, ManagerContext? Manager, ImmutableArray<NodeEngine> Engines)
 {
     /// <summary>The longest that an unreachable node delays a list, with a margin below the promised 2 s.</summary>
-    public static readonly TimeSpan ListPatience = TimeSpan.FromSeconds(1.8);
+    public static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(1.8);
 
-    /// <summary>An engine that hangs delays only the first request by the full patience.</summary>
-    private static readonly TimeSpan RecheckPatience = TimeSpan.FromSeconds(1);
+    /// <summary>An engine that hangs delays only the first request by the full timeout.</summary>
+    private static readonly TimeSpan RecheckTimeout = TimeSpan.FromSeconds(1);
 
     [MemberNotNullWhen(true, nameof(Manager))]
     public bool IsCluster => Manager is not null;
@@ -44,8 +44,8 @@ internal sealed record EngineView(
     };
 
     /// <summary>
-    /// Calls all engines concurrently. An engine that responds to a ping within the patience may then take its time,
-    /// so that a busy node is not mistaken for a lost one.
+    /// Calls all engines concurrently. The timeout applies to a ping, not to the call that follows it, so that a busy
+    /// node is not mistaken for a lost one.
     /// </summary>
     /// <exception cref="ApiException">an engine rejects the request</exception>
     public async Task<EngineResults<T>> CallAllAsync<T>(
@@ -57,7 +57,7 @@ internal sealed record EngineView(
             {
                 if (engine.Node is { IsDown: true } && engine != Clients.Local)
                     throw engine.Unreachable("its node is down");
-                await engine.PingAsync(engine.IsUnresponsive ? RecheckPatience : patience, ct);
+                await engine.PingAsync(engine.IsUnresponsive ? RecheckTimeout : patience, ct);
                 return (engine, Value: await call(engine), Error: "");
             }
             catch (ApiException e) when (e.Status >= StatusCodes.Status500InternalServerError)
@@ -74,23 +74,23 @@ internal sealed record EngineView(
     /// <summary>Calls all engines for a list, and names the unreachable nodes in a header.</summary>
     public async Task<EngineResults<T>> ListAsync<T>(HttpContext http, Func<NodeEngine, Task<T>> call)
     {
-        var patience = EngineFilters.AreOfCompose(ListFilters.Unchecked(http)) ? NodeEngine.PingTimeout : ListPatience;
+        var patience = EngineFilters.AreOfCompose(ListFilters.Unchecked(http)) ? NodeEngine.PingTimeout : ListTimeout;
         var results = await CallAllAsync(call, patience, http.RequestAborted);
         results.NameMissing(http);
         return results;
     }
 
     /// <summary>
-    /// The engines that have an object. Before it reports that none has, it gives slow nodes more time, because
-    /// clients create what they do not find.
+    /// Finds the engines that have an object. Before reporting that none has it, retries slow nodes with a longer
+    /// timeout, because clients create objects that they do not find.
     /// </summary>
     public async Task<EngineResults<T>> SearchAsync<T>(Func<NodeEngine, Task<T?>> find, CancellationToken ct)
         where T : class
     {
-        var (found, missing) = await CallAllAsync(find, ListPatience, ct);
+        var (found, missing) = await CallAllAsync(find, ListTimeout, ct);
         if (found.All(result => result.Value is null) && missing.Any(result => !result.Engine.IsUnresponsive))
             (found, missing) = await (this with { Engines = [.. missing.Select(result => result.Engine)] })
-                .CallAllAsync(find, ListPatience * 2, ct);
+                .CallAllAsync(find, ListTimeout * 2, ct);
         return new(
             [.. found.Where(result => result.Value is not null).Select(result => (result.Engine, result.Value!))],
             missing);
@@ -111,7 +111,7 @@ internal sealed record EngineResults<T>(
                 string.Join(',', Missing.Select(missing => Uri.EscapeDataString(missing.Engine.Name)));
     }
 
-    /// <param name="message">Docker's, which clients match</param>
+    /// <param name="message">Docker's error text, which clients match</param>
     public ApiException NotFound(string message) => ApiException.Missing(
         Missing.IsEmpty ? message : $"{message} ({string.Join("; ", Missing.Select(missing => missing.Error))})");
 

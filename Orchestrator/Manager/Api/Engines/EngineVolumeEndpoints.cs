@@ -170,7 +170,7 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         if (driver == "local")
             return;
         var (found, missing) = await view.CallAllAsync(
-            engine => engine.GetAsync("/info", ct), EngineView.ListPatience, ct);
+            engine => engine.GetAsync("/info", ct), EngineView.ListTimeout, ct);
         var drivers = found.SelectMany(info => info.Value.Field("Plugins").Texts("Volume"));
         if (missing.IsEmpty && !drivers.Any(name => name == driver || name == $"{driver}:latest"))
             throw ApiException.Missing($"volume plugin \"{driver}\" not found on any node: install it first");

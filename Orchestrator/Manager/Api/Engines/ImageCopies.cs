@@ -7,7 +7,7 @@ using Orchestrator.Manager.Api.Audit;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>An image as one engine has it.</summary>
+/// <summary>One engine's copy of an image.</summary>
 internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 {
     /// <summary>Engines of different versions add other fields.</summary>
@@ -19,7 +19,7 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 
     public bool IsOnManager => Engine.Node?.Spec.Role == NodeRole.Manager;
 
-    /// <summary>When it was built or last tagged.</summary>
+    /// <summary>When the image was built or last tagged.</summary>
     public long Ticks => Math.Max(TicksOf(Image.Text("Created")), TicksOf(Image.Field("Metadata").Text("LastTagTime")));
 
     private bool UsesContainerd => Image.Field("GraphDriver").Field("Data").Members().Length == 0;
@@ -41,14 +41,14 @@ internal sealed record EngineImage(NodeEngine Engine, JsonNode Image)
 }
 
 /// <summary>
-/// A tag can name different images on different nodes. For the cluster as one host, it names the managers' newest.
+/// Copies images between engines. If a tag names different images on different nodes, the newest on a manager wins.
 /// Images are never copied from a worker, which could otherwise run its code on any node.
 /// </summary>
 internal static class ImageCopies
 {
     private const string LoadedId = "Loaded image ID: ";
 
-    /// <summary>Escapes an image's name for a path. Its slashes stay.</summary>
+    /// <summary>Escapes an image name for a URL path, keeping its slashes.</summary>
     public static string PathOf(string name) =>
         "/images/" + string.Join('/', name.Split('/').Select(Uri.EscapeDataString));
 
@@ -61,14 +61,14 @@ internal static class ImageCopies
         .Where(copy => copy.Image is not null).Select(copy => new EngineImage(copy.Engine, copy.Image!))
         .MaxBy(copy => (copy.IsOnManager, copy.Ticks));
 
-    /// <summary>Gives the target the image, without needing a registry or its credentials where possible.</summary>
+    /// <summary>Provides the image on the target, if possible without a registry or its credentials.</summary>
     /// <param name="present">the target's image of that name</param>
     /// <returns>the name of the image on the target, which differs only if it is an ID</returns>
     public static async Task<string> SupplyAsync(
         string name, EngineImage source, NodeEngine target, JsonNode? present, CancellationToken ct)
     {
-        var own = present is null ? null : new EngineImage(target, present);
-        if (own is not null && (own.HasContentOf(source) || own.IsNewerThan(source)))
+        var existing = present is null ? null : new EngineImage(target, present);
+        if (existing is not null && (existing.HasContentOf(source) || existing.IsNewerThan(source)))
             return name;
         // An archive loses the digest, and holds only one platform.
         if (!source.IsOnManager || name.Contains('@')
@@ -88,12 +88,12 @@ internal static class ImageCopies
         using var load = await target.RequestAsync(HttpMethod.Post, "/images/load?quiet=1", ApiVersions.Newest, ct);
         load.Content = new EngineProxy.StreamedBody(await archive.Content.ReadAsStreamAsync(ct));
         var loaded = name;
-        if (await ErrorOfAsync(target, load, NoteId, ct) is { } error)
+        if (await ErrorOfAsync(target, load, RecordId, ct) is { } error)
             throw ApiException.Unavailable(
                 $"cannot copy image {name} from {source.Engine.Name} to {target.Name}: {error}");
         return loaded;
 
-        void NoteId(string line)
+        void RecordId(string line)
         {
             if (isId && line.StartsWith(LoadedId, StringComparison.Ordinal))
                 loaded = line[LoadedId.Length..].Trim();

@@ -26,7 +26,7 @@ internal sealed class KeptImages(ImmutableArray<UsedImage> used)
         image.Texts("RepoTags").Concat(image.Texts("RepoDigests")).SelectMany(UsesOf).FirstOrDefault()
         ?? Array.Find(_byId, use => Digits(image.Text("Id")).StartsWith(Digits(use.Image), StringComparison.Ordinal));
 
-    /// <summary>A spare tag may go. With the last tag of a repository, the engine also removes its digests.</summary>
+    /// <summary>An extra tag is safe to remove. Removing a repository's last tag also removes its digests.</summary>
     /// <param name="name">a tag, digest or id of the image</param>
     public UsedImage? BrokenByRemoving(string name, JsonNode image)
     {

@@ -20,7 +20,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
     /// <summary>The highest minimum API version of any engine, that of Engine 29.0.</summary>
     private const int AcceptedByAll = 44;
 
-    /// <summary>For calls of our own. Forwarded calls last as long as their client waits.</summary>
+    /// <summary>For swarmnet's own calls. Forwarded calls last as long as their client waits.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(1);
 
     private readonly HttpMessageInvoker _pool = CreateClient(connect);
@@ -37,15 +37,15 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
 
     private volatile string? _builderVersion;
 
-    /// <summary>As of the latest request to the cluster; null for this host's engine before that.</summary>
+    /// <summary>Updated by each cluster-wide request; null for this host's engine before the first.</summary>
     public Node? Node { get; set; }
 
     public string Name => Node?.Description.Hostname ?? "this host";
 
-    /// <summary>It has failed a patient ping, and has not responded to one since.</summary>
+    /// <summary>The engine failed a ping with a long timeout, and has not responded to a ping since.</summary>
     public bool IsUnresponsive { get; private set; }
 
-    /// <summary>As last listed.</summary>
+    /// <summary>The result of the last network listing.</summary>
     public IReadOnlyList<EngineNetwork> KnownNetworks => _networks;
 
     public SeenNames ContainerNames { get; } = new();
@@ -64,7 +64,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
         }
         catch (ApiException)
         {
-            IsUnresponsive |= timeout > EngineView.ListPatience;
+            IsUnresponsive |= timeout > EngineView.ListTimeout;
             throw;
         }
     }
@@ -78,7 +78,7 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
         if (_builderVersion is not null)
             return _builderVersion;
         _builderVersion = "1";
-        Task ping = PingAsync(EngineView.ListPatience, ct);
+        Task ping = PingAsync(EngineView.ListTimeout, ct);
         await ping.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return _builderVersion;
     }
@@ -99,12 +99,12 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
             new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
     }
 
-    /// <summary>Returns after the response's head, whatever its status.</summary>
+    /// <summary>Returns after the response headers, for any status.</summary>
     public Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken ct) =>
         SendAsync(request, _pool, ct);
 
-    /// <summary>Sends the request on a connection of its own, which the caller may go on using, and disposes.</summary>
-    public async Task<(HttpResponseMessage Response, Stream Connection)> SendAloneAsync(
+    /// <summary>Sends the request on a new connection, which the caller may keep using and must dispose.</summary>
+    public async Task<(HttpResponseMessage Response, Stream Connection)> SendUnpooledAsync(
         HttpRequestMessage request, CancellationToken ct)
     {
         Stream? connection = null;

@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <param name="kind">the first segment of the route</param>
 internal sealed class PruneRequest(HttpContext http, ApiContext context, string kind)
 {
-    private const string Space = "SpaceReclaimed";
+    private const string ReclaimedField = "SpaceReclaimed";
 
     public async Task RespondAsync()
     {
@@ -46,7 +46,7 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         var sum = new JsonObject();
         foreach (var field in reports.SelectMany(report => report.Members()).GroupBy(member => member.Key))
             sum[field.Key] = field.SelectMany(member => member.Value.Items()).ToJson();
-        sum[Space] = reports.Sum(report => report.Number(Space));
+        sum[ReclaimedField] = reports.Sum(report => report.Number(ReclaimedField));
         return sum;
     }
 

@@ -24,9 +24,9 @@ internal static class SecretRedaction
             if (check.Text("Output").Length > 0)
                 check.Set("Output", Hidden);
         // Path and Args repeat the command line. The program never contains a secret.
-        ImmutableArray<string> words = [.. config.Texts("Entrypoint"), .. config.Texts("Cmd")];
+        ImmutableArray<string> commandLine = [.. config.Texts("Entrypoint"), .. config.Texts("Cmd")];
         if (HasArguments(hidden) && container is JsonObject fields)
-            fields.Set("Args", words.TakeLast(container.Texts("Args").Length).ToJson());
+            fields.Set("Args", commandLine.TakeLast(container.Texts("Args").Length).ToJson());
     }
 
     /// <summary>A container in a list, which has its command line as one string.</summary>
@@ -44,14 +44,14 @@ internal static class SecretRedaction
     }
 
     /// <summary>The action of an exec's event ends with its command line. The attributes include the labels.</summary>
-    public static void OfEvent(JsonNode one)
+    public static void OfEvent(JsonNode engineEvent)
     {
-        if (one.Field("Actor").Field("Attributes").Text(HiddenValues.Label) is not { Length: > 0 } label
+        if (engineEvent.Field("Actor").Field("Attributes").Text(HiddenValues.Label) is not { Length: > 0 } label
             || !HiddenValues.Parse(label).InProbes)
             return;
         foreach (var name in (ReadOnlySpan<string>)["Action", "status"])
-            if (one.Text(name).Split(": ", 2) is [("exec_create" or "exec_start") and var action, _])
-                one.AsObject().Set(name, $"{action}: {Hidden}");
+            if (engineEvent.Text(name).Split(": ", 2) is [("exec_create" or "exec_start") and var action, _])
+                engineEvent.AsObject().Set(name, $"{action}: {Hidden}");
     }
 
     private static string LabelOf(JsonNode? container) =>

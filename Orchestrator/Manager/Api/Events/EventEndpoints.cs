@@ -24,8 +24,8 @@ internal sealed class EventEndpoints(ApiContext context)
             return;
         }
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted);
-        var engines = new EngineEventFollower(http, context, one => writer.WriteAsync(
-            buffer => Respond.Write(buffer, one, JsonTreeContext.Default.JsonNode), lifetime.Token));
+        var engines = new EngineEventFollower(http, context, item => writer.WriteAsync(
+            buffer => Respond.Write(buffer, item, JsonTreeContext.Default.JsonNode), lifetime.Token));
         List<Task> sources = [];
         try
         {
@@ -67,8 +67,8 @@ internal sealed class EventEndpoints(ApiContext context)
             await foreach (var events in EventStream.FollowAsync(manager, place, stop.Token))
                 await writer.WriteAsync(buffer =>
                 {
-                    foreach (var one in events.Where(one => IsWithin(one, since, until) && filter.Fits(one)))
-                        Respond.Write(buffer, one, WireJson.Default.EventDto);
+                    foreach (var item in events.Where(item => IsWithin(item, since, until) && filter.Fits(item)))
+                        Respond.Write(buffer, item, WireJson.Default.EventDto);
                 }, http.RequestAborted);
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
@@ -77,10 +77,10 @@ internal sealed class EventEndpoints(ApiContext context)
         }
     }
 
-    private static bool IsWithin(EventDto one, DateTimeOffset? since, DateTimeOffset? until) =>
-        (since is null || one.TimeNano >= Wire.Nanoseconds(since.Value - DateTimeOffset.UnixEpoch))
-        && (until is null || one.Type == EventMapper.Daemon
-            || one.TimeNano <= Wire.Nanoseconds(until.Value - DateTimeOffset.UnixEpoch));
+    private static bool IsWithin(EventDto item, DateTimeOffset? since, DateTimeOffset? until) =>
+        (since is null || item.TimeNano >= Wire.Nanoseconds(since.Value - DateTimeOffset.UnixEpoch))
+        && (until is null || item.Type == EventMapper.Daemon
+            || item.TimeNano <= Wire.Nanoseconds(until.Value - DateTimeOffset.UnixEpoch));
 
     /// <summary>Cancels at the given time, or never if it is null.</summary>
     private static CancellationTokenSource EndAt(DateTimeOffset? until, TimeProvider time)

@@ -22,7 +22,7 @@ internal static class EventStream
             var since = change.Snapshot.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace)?.Meta.CreatedAt
                 ?? DateTimeOffset.MinValue;
             List<EventDto> next =
-                [.. log.Behind(place).Where(one => IsVisible(one, manager.Namespace, since)).Select(EventMapper.Write)];
+                [.. log.Behind(place).Where(evt => IsVisible(evt, manager.Namespace, since)).Select(EventMapper.Write)];
             if (log.Forgotten.IsBehind(place))
                 next.Insert(0, EventMapper.Gap(log.ForgottenAt));
             place = EventPlace.Behind(change.Snapshot.Index);
@@ -31,7 +31,7 @@ internal static class EventStream
         }
     }
 
-    private static bool IsVisible(ClusterEvent one, string space, DateTimeOffset since) =>
-        one.Type == StoredKinds.Nodes.Name
-        || (one.At >= since && one.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space);
+    private static bool IsVisible(ClusterEvent evt, string space, DateTimeOffset since) =>
+        evt.Type == StoredKinds.Nodes.Name
+        || (evt.At >= since && evt.Attributes.GetValueOrDefault(ClusterEvent.NamespaceAttribute, "") == space);
 }

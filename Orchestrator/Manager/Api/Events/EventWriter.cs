@@ -6,10 +6,10 @@ namespace Orchestrator.Manager.Api.Events;
 /// <summary>Lets several sources write events to one response.</summary>
 internal sealed class EventWriter(HttpContext http) : IDisposable
 {
-    private readonly SemaphoreSlim _turn = new(1);
+    private readonly SemaphoreSlim _writeLock = new(1);
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Sends the head. Until then, writes wait and the request can still fail with a status.</summary>
+    /// <summary>Sends the headers. Until then, writes wait and the request can still fail with a status.</summary>
     public async Task BeginAsync()
     {
         await Respond.BeginAsync(http, Respond.JsonType);
@@ -23,16 +23,16 @@ internal sealed class EventWriter(HttpContext http) : IDisposable
         write(buffer);
         if (buffer.Written.IsEmpty)
             return;
-        await _turn.WaitAsync(ct);
+        await _writeLock.WaitAsync(ct);
         try
         {
             await http.Response.BodyWriter.WriteAsync(buffer.Written, http.RequestAborted);
         }
         finally
         {
-            _turn.Release();
+            _writeLock.Release();
         }
     }
 
-    public void Dispose() => _turn.Dispose();
+    public void Dispose() => _writeLock.Dispose();
 }

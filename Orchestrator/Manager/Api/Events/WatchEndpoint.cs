@@ -46,15 +46,15 @@ internal sealed class WatchEndpoint(ApiContext context)
                     await WriteAsync(http, ": \n\n"u8.ToArray(), manager.Time);
                 continue;
             }
-            var now = change?.Snapshot.In(manager.Namespace) ?? state;
+            var latest = change?.Snapshot.In(manager.Namespace) ?? state;
             IReadOnlyCollection<ChangedKey> keys = change is null ? [] :
             [
-                .. (change.Keys ?? StateDifference.Between(state.Unscoped, now.Unscoped))
-                    .Where(key => Has(state, key) || Has(now, key)),
+                .. (change.Keys ?? StateDifference.Between(state.Unscoped, latest.Unscoped))
+                    .Where(key => Has(state, key) || Has(latest, key)),
             ];
             await SendAsync(http, WatchMapper.Between(
-                state, now, keys, Mapper(now, next), groupChanged, manager.Time.GetUtcNow()), manager.Time);
-            (state, group, silent) = (now, next, 0);
+                state, latest, keys, Mapper(latest, next), groupChanged, manager.Time.GetUtcNow()), manager.Time);
+            (state, group, silent) = (latest, next, 0);
         }
     }
 

@@ -8,7 +8,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
-/// <summary>The reasons why the domains of services do not work.</summary>
+/// <summary>Finds the reasons why a service's domains do not work.</summary>
 internal static class DomainDiagnosis
 {
     private const string Check = RouteProblems.Check;
@@ -113,7 +113,7 @@ internal static class DomainDiagnosis
         where route.Backend is not null
         group route by (route.Service.UniqueName, Problem: route.Backend!) into same
         select RouteProblems.OfBackend(
-            [.. same.Select(one => GatewayOptions.NameOf(one.Route))], same.First().Service, same.Key.Problem);
+            [.. same.Select(item => GatewayOptions.NameOf(item.Route))], same.First().Service, same.Key.Problem);
 
     private static IEnumerable<Finding> OfAuthentication(StateSnapshot state, ServiceRoute[] routes) =>
         from service in routes.Select(route => route.Service).DistinctBy(service => service.Id)
@@ -136,24 +136,24 @@ internal static class DomainDiagnosis
                 "create an A record with the address of a node");
         // A valid certificate from HTTP-01 shows that the CA reached the gateway under this name.
         var isProven = host is { UsesHttp01: true, Certificate: null };
-        foreach (var family in found.Where(address => !nodes.Contains(address)).GroupBy(one => one.AddressFamily))
+        foreach (var family in found.Where(address => !nodes.Contains(address)).GroupBy(item => item.AddressFamily))
         {
             var isIpv6 = family.Key == AddressFamily.InterNetworkV6;
             var record = isIpv6 ? "AAAA" : "A";
-            var targets = RouteProblems.Names([.. family.Select(one => one.ToString())]);
-            var what = $"the {record} record of {name} points to {targets}, which is not a known address of a node";
+            var targets = RouteProblems.Names([.. family.Select(item => item.ToString())]);
+            var summary = $"the {record} record of {name} points to {targets}, which is not a known address of a node";
             yield return isProven
-                ? new(Severity.Ok, Check, $"{what}, but the CA reached the gateway")
-                : new(Severity.Warn, Check, what,
+                ? new(Severity.Ok, Check, $"{summary}, but the CA reached the gateway")
+                : new(Severity.Warn, Check, summary,
                     (isIpv6 ? "the CA and most clients try IPv6 first; " : "")
                     + "this works only if a node has the address, or NAT, a load balancer or a CDN forwards it",
                     $"check that it leads to a node, or {(isIpv6 ? "remove" : "correct")} the {record} record");
         }
-        foreach (var address in found.Where(one => nodes.Contains(one) && nodes[one].All(node => node.IsDown)))
+        foreach (var address in found.Where(item => nodes.Contains(item) && nodes[item].All(node => node.IsDown)))
             yield return new(Severity.Warn, Check,
                 $"{name} points to {address}, but node {nodes[address].First().Description.Hostname} is down",
                 "clients that choose this address may get no response", "restore the node, or remove the record");
-        foreach (var address in found.Where(one => nodes.Contains(one) && !nodes[one].Any(gateway.Includes)))
+        foreach (var address in found.Where(item => nodes.Contains(item) && !nodes[item].Any(gateway.Includes)))
             yield return new(Severity.Warn, Check,
                 $"{name} points to {address}, but node {nodes[address].First().Description.Hostname} is outside the "
                 + "gateway", "this works only if a proxy on that node forwards the requests",

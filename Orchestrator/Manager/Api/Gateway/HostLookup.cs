@@ -14,15 +14,14 @@ internal static class HostLookup
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Skips private and reserved names: the manager's resolver need not be the one of their clients.
-    /// </summary>
+    /// <summary>Skips private and reserved names, for which clients may use another resolver.</summary>
     public static async Task<IPAddress[]?> WithSystemAsync(string host, CancellationToken ct)
     {
         if (DomainName.IsReserved(host))
             return null;
         try
         {
-            // The final dot keeps the host's search domains out.
+            // The trailing dot disables the host's search domains.
             return await Dns.GetHostAddressesAsync($"{host}.", ct);
         }
         catch (SocketException e)
@@ -31,7 +30,7 @@ internal static class HostLookup
         }
     }
 
-    /// <returns>the addresses of those of the first <see cref="MaxHosts"/> hosts that got an answer in time</returns>
+    /// <returns>by host, the addresses that resolved in time; only the first <see cref="MaxHosts"/> are tried</returns>
     public static async Task<Dictionary<string, IPAddress[]>> ResolveAsync(
         ManagerContext manager, IEnumerable<string> hosts, CancellationToken ct)
     {

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Gateway;
 
-/// <summary>Reports what an update that describes the whole service does to its maintenance pages. Pure.</summary>
+/// <summary>Warns how an update that replaces the whole service spec affects its maintenance pages. Pure.</summary>
 internal static class MaintenanceWarnings
 {
     public static IEnumerable<string> Of(Service old, Service? next)

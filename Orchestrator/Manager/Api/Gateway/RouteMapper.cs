@@ -28,7 +28,7 @@ internal static class RouteMapper
         {
             var nodes = gateway.Of(service, route);
             var problem = new[] { nodes, health.OfBackend(route), health.OfCertificate(route) }
-                .FirstOrDefault(one => one is { IsServed: false }) ?? nodes;
+                .FirstOrDefault(found => found is { IsServed: false }) ?? nodes;
             string[] omitted = nodes is not null && nodes != problem ? [nodes.Message] : [];
             return new RouteDto
             {

@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Gateway;
 
 /// <summary>
 /// Resolves the names in the gateway options of a request. Docker's client does not add the stack's prefix to names in
-/// labels, so its names mean the stack's own objects first. A stored name never changes its meaning.
+/// labels, so such names resolve to the stack's own objects first. A stored name keeps its meaning.
 /// </summary>
 /// <param name="stored">null for a new service</param>
 internal sealed class StackReferences(ManagerContext manager, ServiceSpec? stored)
@@ -31,7 +31,7 @@ internal sealed class StackReferences(ManagerContext manager, ServiceSpec? store
         return spec with { Labels = labels };
     }
 
-    /// <summary>Docker's client creates services in random order, so the stack's own may not exist yet.</summary>
+    /// <summary>Docker's client creates services in random order, so the stack's service may not exist yet.</summary>
     private string ChooseService(string stack, string name, List<string> known)
     {
         if (SendsFullNames || name.StartsWith($"{stack}_", StringComparison.Ordinal))

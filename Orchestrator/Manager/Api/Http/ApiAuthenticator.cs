@@ -49,7 +49,7 @@ internal sealed class ApiAuthenticator(ApiContext context) : IAuthenticator
             : "this route declares no permission");
     }
 
-    /// <summary><c>docker inspect</c> tries the engine's objects first, and continues only after these words.</summary>
+    /// <summary><c>docker inspect</c> tries the engine's objects first, and continues only on this text.</summary>
     private static string EngineHint(HttpContext http, Permission permission) =>
         http.IsFromUser() && permission is { Verb: Verb.Read, Kind: "engine" or "engine-host" }
             ? ": commands for containers, images and engine volumes are not supported with your roles; use "

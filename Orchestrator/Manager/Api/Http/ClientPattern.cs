@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Http;
 internal static class ClientPattern
 {
     /// <summary>The timeout per match. Matching takes linear time, so only a stalled host reaches it.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(5);
 
     /// <param name="problem">the parse error, or empty</param>
     /// <returns>null if the pattern is invalid</returns>
@@ -15,7 +15,7 @@ internal static class ClientPattern
         problem = "";
         try
         {
-            return new Regex(text, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, Limit);
+            return new Regex(text, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant, MatchTimeout);
         }
         catch (Exception e) when (e is RegexParseException or NotSupportedException)
         {

@@ -54,7 +54,7 @@ internal sealed class FreshnessGate(RequestDelegate next, ApiContext context)
 /// <summary>Marks endpoints that need no cluster state, or must respond even without a quorum.</summary>
 internal sealed record AnswersAlways;
 
-/// <summary>Marks endpoints that change nothing, though their request has a body.</summary>
+/// <summary>Marks endpoints that change nothing, although their request has a body.</summary>
 internal sealed record OnlyReads;
 
 internal static class Freshness

@@ -22,8 +22,8 @@ internal enum ApiSocketKind
 }
 
 /// <summary>
-/// A connection of the API below HTTP. Docker's clients need two things that Kestrel lacks: upgrading a request that
-/// has a body, and half-close, which Kestrel treats as an abort.
+/// An API connection below the HTTP layer. Docker's clients need two things that Kestrel lacks: upgrading a request
+/// that has a body, and half-close, which Kestrel treats as an abort.
 /// </summary>
 internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind) : ConnectionContext
 {
@@ -75,8 +75,8 @@ internal sealed class RawConnection(ConnectionContext inner, ApiSocketKind kind)
         };
 
     /// <summary>
-    /// Takes the connection from Kestrel, after the request's body was read. The caller writes the response's head
-    /// itself and ends with <see cref="HttpContext.Abort"/>, which then still delivers all that was written.
+    /// Takes the connection from Kestrel, after the request body was read. The caller writes the response headers
+    /// itself and ends with <see cref="HttpContext.Abort"/>, which then still delivers all written data.
     /// </summary>
     public IDuplexPipe Hijack(HttpContext http)
     {

@@ -21,7 +21,7 @@ internal static class RequestBody
     {
         if (http.Request.ContentLength > limit)
             throw TooLarge(limit);
-        using var place = http.Features.GetRequiredFeature<RequestBodyLimiter>()
+        using var slot = http.Features.GetRequiredFeature<RequestBodyLimiter>()
             .None(http.Features.Get<UserSession>()?.Principal.Name);
         var reader = http.Request.BodyReader;
         while (true)
@@ -40,7 +40,7 @@ internal static class RequestBody
                     return body;
                 }
                 if (read.Buffer.Length > Small)
-                    await place.TakeAsync(http.RequestAborted);
+                    await slot.TakeAsync(http.RequestAborted);
                 consumed = read.Buffer.Start;
             }
             finally
@@ -66,21 +66,21 @@ internal static class RequestBody
         }
         catch (JsonException e)
         {
-            throw ApiException.Bad(Explain(e));
+            throw ApiException.Bad(Describe(e));
         }
     }
 
     /// <summary>Reports the field and position. The parser's own message names internal types.</summary>
-    private static string Explain(JsonException e)
+    private static string Describe(JsonException e)
     {
         var where = e.Path is { Length: > 2 } path && path.StartsWith("$.", StringComparison.Ordinal) ? path[2..] : "";
-        var place = $"line {(e.LineNumber ?? 0) + 1}, byte {e.BytePositionInLine ?? 0}";
+        var slot = $"line {(e.LineNumber ?? 0) + 1}, byte {e.BytePositionInLine ?? 0}";
         var malformed = e.GetType() != typeof(JsonException) || e.InnerException is JsonException;
         if (malformed)
-            return where.Length > 0 ? $"invalid JSON in {where} ({place})" : $"invalid JSON ({place})";
+            return where.Length > 0 ? $"invalid JSON in {where} ({slot})" : $"invalid JSON ({slot})";
         return where.Length > 0
-            ? $"invalid JSON: {where} has a value of the wrong type or out of range, or is given twice ({place})"
-            : $"invalid JSON: expected an object ({place})";
+            ? $"invalid JSON: {where} has a value of the wrong type or out of range, or is given twice ({slot})"
+            : $"invalid JSON: expected an object ({slot})";
     }
 
     private static ApiException TooLarge(int limit) => new(

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace Orchestrator.Manager.Api.Http;
 
 /// <summary>
-/// Limits how many large request bodies are in memory at once. The others wait half sent, which costs the daemon only a
-/// connection's buffer, however many clients send slowly.
+/// Limits how many large request bodies are in memory at once. Other requests wait partly read, which costs the daemon
+/// only one connection buffer each, however many clients send slowly.
 /// </summary>
 internal sealed class RequestBodyLimiter : IDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class RequestBodyLimiter : IDisposable
     private readonly ConcurrentDictionary<int, SemaphoreSlim> _shares = new();
 
     /// <param name="user">null for a local caller</param>
-    /// <returns>holds no permit yet, and none after it is disposed</returns>
+    /// <returns>a handle that holds no permit yet; disposing it releases any permit that it has acquired</returns>
     public Place None(string? user = null) => new(this, user);
 
     public void Dispose()

@@ -7,7 +7,7 @@ using Orchestrator.Manager.Api.Services;
 
 namespace Orchestrator.Manager.Api.Images;
 
-/// <summary>Keeps one namespace's build out of another's services.</summary>
+/// <summary>Prevents an image that one namespace has built from reaching another namespace's services.</summary>
 internal static class BuiltImages
 {
     private static readonly Permission PushAny = new(Verb.Create, "image");
@@ -33,7 +33,7 @@ internal static class BuiltImages
     }
 
     /// <param name="space">the stored name of the namespace that has built the image</param>
-    /// <param name="built">with its digest</param>
+    /// <param name="built">the image name, including its digest</param>
     /// <exception cref="ApiException">the push would move a tag that another namespace uses</exception>
     public static void RequireOwnTag(StateSnapshot state, string space, ImageName built)
     {

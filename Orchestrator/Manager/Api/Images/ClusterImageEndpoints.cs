@@ -19,12 +19,12 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
 {
     private const string Root = "/swarmnet/v1/images";
     private const string BuiltRoot = "/swarmnet/v1/built-images";
-    private const int NodesAtOnce = 16;
+    private const int MaxParallel = 16;
 
     /// <summary>The longest name that an engine accepts.</summary>
     private const int MaxNameLength = 255;
 
-    /// <summary>For a node's changed description to reach this manager's state.</summary>
+    /// <summary>How long to wait for a node's changed description to reach this manager's state.</summary>
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(30);
 
     public void Map(IEndpointRouteBuilder routes)
@@ -215,7 +215,7 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         var results = new NodeImageResultDto[nodes.Count];
         await Parallel.ForAsync(
-            0, nodes.Count, new ParallelOptions { MaxDegreeOfParallelism = NodesAtOnce, CancellationToken = ct },
+            0, nodes.Count, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
             async (i, token) => results[i] = skipReason(nodes[i]) is { } reason
                 ? Write(nodes[i], new ImageReply()) with { Skipped = reason }
                 : Write(nodes[i], await call(nodes[i], token)));

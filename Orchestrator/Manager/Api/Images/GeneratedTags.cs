@@ -9,8 +9,8 @@ namespace Orchestrator.Manager.Api.Images;
 
 /// <summary>
 /// Resolves the tags <c>STACK_SERVICE:latest</c> within a namespace. Version 0.3 pushed a stack's builds under these
-/// tags for the whole cluster. Later versions push them as <see cref="PrivateImages"/>, but scripts still use the plain
-/// tags. Pure.
+/// tags for the whole cluster. Later versions push them as <see cref="PrivateImages"/>, but scripts still use the
+/// unprefixed tags. Pure.
 /// </summary>
 internal static class GeneratedTags
 {
@@ -23,7 +23,7 @@ internal static class GeneratedTags
         var latest = ImageCatalog.Find(state, name);
         if (latest is null || name.Digest.Length > 0 || state.Scope is null)
             return latest;
-        // A service that a client of version 0.3 built keeps its version when a namesake is built elsewhere.
+        // A service built by a 0.3 client keeps its image when another namespace builds one with the same name.
         var tag = PushedReference.TagOf(name);
         var running = state.Services.Values.Where(service => IsGenerated(service.Spec, tag))
             .SelectMany(service => BuiltImages.Uses(service.Spec, tag))
@@ -60,7 +60,7 @@ internal static class GeneratedTags
         return ImageCatalog.Pin(state, spec, stored);
     }
 
-    /// <summary>The namespace's build, unless somebody has pushed the plain tag for this namespace since.</summary>
+    /// <summary>The namespace's build, unless the unprefixed tag was pushed for this namespace later.</summary>
     /// <returns>the private name with its digest; null if the name does not mean such a build</returns>
     public static ImageName? OwnBuildFor(StateSnapshot state, ImageName name)
     {
@@ -104,7 +104,7 @@ internal static class GeneratedTags
             && BuiltImages.Uses(revision.Spec, tag).Any(used => used.Digest == digest));
     }
 
-    /// <summary>A service also has the access of those whose network or volumes it shares.</summary>
+    /// <summary>A service also has the access of the services whose network or volumes it shares.</summary>
     private static bool HasHostOrApiAccess(StateSnapshot state, ServiceSpec spec) =>
         HostNeeds.Of(spec, state, apiPort: null).Any() || ServiceOptions.ServiceAccount.Of(spec).Length > 0
         || !Dependencies.Of(spec).IsEmpty;

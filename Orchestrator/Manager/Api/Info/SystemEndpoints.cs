@@ -53,21 +53,21 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
 
     private async Task InfoAsync(HttpContext http)
     {
-        var own = InfoMapper.Write(context, time.GetUtcNow());
+        var nodeInfo = InfoMapper.Write(context, time.GetUtcNow());
         // The engine's counts include the containers and images of all namespaces.
         var isClusterWide = Caller.Of(http).Has(new Permission(Verb.Read, "info"), Namespaces.All);
         if (!isClusterWide)
-            own = own with { Containers = 0, ContainersRunning = 0, ContainersStopped = 0, Images = 0 };
+            nodeInfo = nodeInfo with { Containers = 0, ContainersRunning = 0, ContainersStopped = 0, Images = 0 };
         // Our CLI, which sends no User-Agent, reads this route in many commands and must not wait for the engine.
         else if (EngineOfTask(http) is null && http.Request.Headers.UserAgent.Count > 0)
-            await AddCountsAsync(own, http.RequestAborted);
+            await AddCountsAsync(nodeInfo, http.RequestAborted);
         if (!isClusterWide || EngineOfTask(http) is not { } engine)
         {
-            await Respond.JsonAsync(http, own, WireJson.Default.InfoDto);
+            await Respond.JsonAsync(http, nodeInfo, WireJson.Default.InfoDto);
             return;
         }
         var info = await engine.GetAsync("/info", http.RequestAborted, http.Version());
-        info["Swarm"] = JsonSerializer.SerializeToNode(own, WireJson.Default.InfoDto).Field("Swarm")?.DeepClone();
+        info["Swarm"] = JsonSerializer.SerializeToNode(nodeInfo, WireJson.Default.InfoDto).Field("Swarm")?.DeepClone();
         await JsonTree.RespondAsync(http, info);
     }
 
@@ -102,8 +102,7 @@ internal sealed class SystemEndpoints(ApiContext context, TimeProvider time)
         await JsonTree.RespondAsync(http, version);
     }
 
-    /// <summary>A task's socket identifies itself as the engine, because tools choose features by its version.
-    /// </summary>
+    /// <summary>A task's socket reports the engine's identity, because tools choose features by its version.</summary>
     private NodeEngine? EngineOfTask(HttpContext http) =>
         RawConnection.KindOf(http) == ApiSocketKind.Own ? null : context.Engines.For(http).Clients.Local;
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.Manager.Api.Logs;
 
 internal static class ContainerLogs
 {
-    /// <summary>As <see cref="ITaskLogs.ReadAsync"/>, but reports a gap for a node that cannot select.</summary>
+    /// <summary>Like <see cref="ITaskLogs.ReadAsync"/>, but reports nodes that cannot select a container.</summary>
     public static IAsyncEnumerable<LogLine> ReadLogsAsync(
         this ManagerContext manager, IReadOnlyList<ServiceTask> tasks, LogOptions options, CancellationToken ct) =>
         options.SelectsContainers

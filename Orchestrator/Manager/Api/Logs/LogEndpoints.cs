@@ -69,7 +69,7 @@ internal sealed class LogEndpoints(ApiContext context)
 
     private static LogResponse Response(HttpContext http, ManagerContext manager, bool tty, LogOptions options)
     {
-        tty &= !options.SelectsContainers; // the containers may differ in this, so their lines always have frames
+        tty &= !options.SelectsContainers; // the containers' TTY settings may differ, so their lines are always framed
         var shape = new LogShape(!tty, http.Flag("timestamps"), http.Flag("details"))
         {
             NamesContainers = options.SelectsContainers,

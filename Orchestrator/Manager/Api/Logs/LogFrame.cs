@@ -7,10 +7,10 @@ namespace Orchestrator.Manager.Api.Logs;
 
 /// <summary>The output format that the client requested.</summary>
 /// <param name="Framed">false for a TTY, whose bytes are sent raw</param>
-/// <param name="Details">with node, service and task before the text; the CLI builds its prefix from them</param>
+/// <param name="Details">puts node, service and task ids before the text, for the CLI's line prefix</param>
 internal readonly record struct LogShape(bool Framed, bool Timestamps, bool Details)
 {
-    /// <summary>The details also have the name of the container.</summary>
+    /// <summary>The details include the container name.</summary>
     public bool NamesContainers { get; init; }
 }
 
@@ -19,7 +19,7 @@ internal static class LogFrame
 {
     private const int HeaderSize = 8;
 
-    /// <summary>Nine digits after the point: the model's time has seven of them.</summary>
+    /// <summary>Nine fractional digits, of which .NET timestamps provide seven.</summary>
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.fffffff'00Z '";
 
     public static void Write(PooledBuffer output, LogLine line, ServiceTask? task, LogShape shape)

@@ -28,7 +28,7 @@ internal static class CertificateGauges
 
     private static KeyValuePair<string, object?>[] LabelsOf(DomainCertificate row)
     {
-        var (host, source) = (Label("host", row.Host), Label("source", CertificateWords.Of(row.Source)));
+        var (host, source) = (Label("host", row.Host), Label("source", CertificateEnums.Of(row.Source)));
         return row.Namespace.Length == 0 ? [host, source] : [Label("namespace", row.Namespace), host, source];
     }
 }

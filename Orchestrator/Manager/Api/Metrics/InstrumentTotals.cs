@@ -10,14 +10,14 @@ internal sealed class InstrumentTotals(Instrument instrument)
         (instrument as Histogram<double>)?.Advice?.HistogramBucketBoundaries ?? [];
 
     private readonly ConcurrentDictionary<string, Series> _labelled = new(StringComparer.Ordinal);
-    private Series? _plain;
+    private Series? _unlabelled;
 
     public string Name => instrument.Name;
 
     /// <param name="labels">none for a counter, one at most for a histogram</param>
     public void Add(double value, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
-        var series = labels.IsEmpty ? _plain ?? First() : Of(labels[0]);
+        var series = labels.IsEmpty ? _unlabelled ?? First() : Of(labels[0]);
         series.Add(value, BucketOf(value));
     }
 
@@ -26,17 +26,17 @@ internal sealed class InstrumentTotals(Instrument instrument)
     {
         if (instrument is not Histogram<double> histogram)
         {
-            text.Add(instrument, _plain?.Sum ?? 0, []);
+            text.Add(instrument, _unlabelled?.Sum ?? 0, []);
             return;
         }
-        if (_plain is { } plain)
-            text.Add(histogram, _bounds, plain.Counts, plain.Sum, plain.Labels);
+        if (_unlabelled is { } unlabelled)
+            text.Add(histogram, _bounds, unlabelled.Counts, unlabelled.Sum, unlabelled.Labels);
         foreach (var (_, series) in _labelled.OrderBy(pair => pair.Key, StringComparer.Ordinal))
             text.Add(histogram, _bounds, series.Counts, series.Sum, series.Labels);
     }
 
     private Series First() =>
-        Interlocked.CompareExchange(ref _plain, new Series([], _bounds.Count + 1), null) ?? _plain;
+        Interlocked.CompareExchange(ref _unlabelled, new Series([], _bounds.Count + 1), null) ?? _unlabelled;
 
     private Series Of(KeyValuePair<string, object?> label)
     {
@@ -48,10 +48,10 @@ internal sealed class InstrumentTotals(Instrument instrument)
 
     private int BucketOf(double value)
     {
-        var at = 0;
-        while (at < _bounds.Count && value > _bounds[at])
-            at++;
-        return at;
+        var index = 0;
+        while (index < _bounds.Count && value > _bounds[index])
+            index++;
+        return index;
     }
 
     private sealed class Series(KeyValuePair<string, object?>[] labels, int buckets)

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Metrics;
 
-/// <summary>Writes values of instruments in the text format of Prometheus, version 0.0.4.</summary>
+/// <summary>Writes instrument values in the Prometheus text format, version 0.0.4.</summary>
 internal sealed class MetricText(PooledBuffer buffer)
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
@@ -39,7 +39,7 @@ internal sealed class MetricText(PooledBuffer buffer)
     /// <summary>For a histogram that has no instrument. Repeating it has no effect.</summary>
     public void BeginHistogram(string name, string help) => Begin(name, help, "histogram");
 
-    /// <summary>One series of the histogram that was begun last.</summary>
+    /// <summary>Writes one series of the current histogram.</summary>
     public void AddBuckets(
         IReadOnlyList<double> bounds, long[] counts, double sum, ReadOnlySpan<KeyValuePair<string, object?>> labels)
     {
@@ -80,26 +80,26 @@ internal sealed class MetricText(PooledBuffer buffer)
     {
         Text(name);
         Text(suffix);
-        var open = "{";
+        var separator = "{";
         foreach (var (label, text) in labels)
         {
-            Label(open, label, text as string ?? "");
-            open = ",";
+            Label(separator, label, text as string ?? "");
+            separator = ",";
         }
         if (bound.Length > 0)
         {
-            Label(open, "le", bound);
-            open = ",";
+            Label(separator, "le", bound);
+            separator = ",";
         }
-        Text(open == "{" ? " " : "} ");
+        Text(separator == "{" ? " " : "} ");
         value.TryFormat(buffer.GetSpan(MaxNumberBytes), out var written, default, CultureInfo.InvariantCulture);
         buffer.Advance(written);
         Text("\n");
     }
 
-    private void Label(string open, string name, string value)
+    private void Label(string separator, string name, string value)
     {
-        Text(open);
+        Text(separator);
         Text(name);
         Text("=\"");
         Text(value.AsSpan().ContainsAny(Special)

@@ -32,7 +32,7 @@ internal sealed class MetricsReport : IDisposable
             static (_, value, labels, totals) => ((InstrumentTotals)totals!).Add(value, labels));
     }
 
-    /// <summary>Reads the tasks and the proxies; the instruments report the last reading.</summary>
+    /// <summary>Samples the tasks and the proxies; the instruments report the last sample.</summary>
     public Task LookAsync(CancellationToken ct) => Task.WhenAll(_tasks.LookAsync(ct), _traffic.LookAsync(ct));
 
     public async Task WriteAsync(PooledBuffer buffer, CancellationToken ct)
@@ -55,7 +55,7 @@ internal sealed class MetricsReport : IDisposable
     }
 
     /// <param name="choose">returns the callback state for an instrument, or null to skip the instrument</param>
-    private MeterListener Listen(Func<Instrument, object?> choose, MeasurementCallback<double> take)
+    private MeterListener Listen(Func<Instrument, object?> choose, MeasurementCallback<double> callback)
     {
         var listener = new MeterListener
         {
@@ -67,9 +67,9 @@ internal sealed class MetricsReport : IDisposable
                     listener.EnableMeasurementEvents(instrument, state);
             },
         };
-        listener.SetMeasurementEventCallback(take);
+        listener.SetMeasurementEventCallback(callback);
         listener.SetMeasurementEventCallback<long>(
-            (instrument, value, labels, state) => take(instrument, value, labels, state));
+            (instrument, value, labels, state) => callback(instrument, value, labels, state));
         listener.Start();
         return listener;
     }

@@ -19,7 +19,7 @@ internal static class NodeGauges
         meter.CreateObservableGauge("swarm_node_manager",
             () => context.Node.Status.Role == LocalNodeRole.Manager ? 1L : 0, null,
             "Whether this node is a manager or not");
-        meter.CreateObservableGauge("swarm_manager_leader", () => Leads(context) ? 1L : 0, null,
+        meter.CreateObservableGauge("swarm_manager_leader", () => IsLeader(context) ? 1L : 0, null,
             "Indicates if this manager node is a leader");
     }
 
@@ -34,6 +34,6 @@ internal static class NodeGauges
             ? [new(1, Label("swarm_id", cluster.Value), Label("node_id", node.Value))]
             : [];
 
-    private static bool Leads(ApiContext context) =>
+    private static bool IsLeader(ApiContext context) =>
         context.Manager?.Group.Status.Leader is { } leader && leader == context.Node.Status.NodeId;
 }

@@ -65,15 +65,15 @@ internal static class StateGauges
     private static IEnumerable<Measurement<long>> Nodes(StateSnapshot state)
     {
         var counts = state.Nodes.Values.CountBy(node => node.Status.State).ToDictionary();
-        return Enum.GetValues<NodeState>().Select(one =>
-            new Measurement<long>(counts.GetValueOrDefault(one), Label("state", one.Word())));
+        return Enum.GetValues<NodeState>().Select(value =>
+            new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Word())));
     }
 
     private static IEnumerable<Measurement<long>> Tasks(StateSnapshot state)
     {
         var counts = state.Tasks.Values.CountBy(task => task.Status.State).ToDictionary();
-        return Enum.GetValues<TaskState>().Select(one =>
-            new Measurement<long>(counts.GetValueOrDefault(one), Label("state", one.Word())));
+        return Enum.GetValues<TaskState>().Select(value =>
+            new Measurement<long>(counts.GetValueOrDefault(value), Label("state", value.Word())));
     }
 
     private static IEnumerable<Measurement<long>> NodesByName(StateSnapshot state) => state.Nodes.Values.Select(node =>

@@ -9,10 +9,10 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>The networks of one engine, as a node of Docker's Swarm mode shows them.</summary>
+/// <summary>Presents one engine's networks as a Docker Swarm node would.</summary>
 internal static class HostNetworks
 {
-    /// <summary>A worker shows only those of the cluster's networks that it has.</summary>
+    /// <summary>A worker lists only the cluster networks that exist on its engine.</summary>
     public static async Task ListAsync(HttpContext http, ApiContext context, NodeEngine engine)
     {
         var state = context.ManagerFor(http)?.State;
@@ -49,10 +49,10 @@ internal static class HostNetworks
 
     private static JsonNode ToClient(JsonNode network, ILocalNode node)
     {
-        if (EngineNetwork.Read(network) is not { ClusterId.Length: > 0 } ours)
+        if (EngineNetwork.Read(network) is not { ClusterId.Length: > 0 } clusterNetwork)
             return network;
-        (network["Id"], network["Scope"]) = (ours.ClusterId, PredefinedNetworks.SwarmScope);
-        var routed = node.FindNetwork(new NetworkId(ours.ClusterId));
+        (network["Id"], network["Scope"]) = (clusterNetwork.ClusterId, PredefinedNetworks.SwarmScope);
+        var routed = node.FindNetwork(new NetworkId(clusterNetwork.ClusterId));
         (network["Ingress"], network["Attachable"]) = (routed?.Ingress ?? false, routed?.Attachable ?? false);
         network["Labels"] = network.Map("Labels").RemoveRange([LabelNames.ClusterId, LabelNames.NetworkId]).ToJson();
         if (network.Text("Driver") == "swarmnet")

@@ -92,14 +92,14 @@ internal sealed class NetworkEndpoints(ApiContext context)
     private async Task CreateAsync(HttpContext http)
     {
         var network = WithDefaults(http, await RequestBody.ReadAsync(http, WireJson.Default.NetworkCreateDto));
-        if (NetworkMapper.IsOfOneEngine(network))
+        if (NetworkMapper.IsEngineLocal(network))
             NetworkPrivileges.RequireEngine(Caller.Of(http));
-        if (NetworkMapper.IsOfOneEngine(network) && context.ManagerFor(http) is { IsDryRun: true })
+        if (NetworkMapper.IsEngineLocal(network) && context.ManagerFor(http) is { IsDryRun: true })
             throw ApiException.Bad("a deployment cannot create a network of one engine: set Scope to swarm");
         if (network.Name?.Split('/', 2) is [var node, _] && context.Engines.For(http).Find(node) is not null)
             throw ApiException.Bad($"Name: a network cannot be created on another node: create it on {node} itself, "
                 + "or use an overlay network");
-        if (HostEngine(http) is { } host && NetworkMapper.IsOfOneEngine(network)
+        if (HostEngine(http) is { } host && NetworkMapper.IsEngineLocal(network)
             && !IsInCluster(http, network.Name ?? ""))
         {
             var body = JsonSerializer.SerializeToNode(network, WireJson.Default.NetworkCreateDto)!;
@@ -107,7 +107,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
             await host.ForwardAsync(http, body: body);
             return;
         }
-        var created = context.Node.Networks is { } engine && NetworkMapper.IsOfOneEngine(network)
+        var created = context.Node.Networks is { } engine && NetworkMapper.IsEngineLocal(network)
             ? await CreateLocalAsync(http, engine, network)
             : await CreateAsync(http, network);
         await Respond.JsonAsync(
@@ -210,7 +210,7 @@ internal sealed class NetworkEndpoints(ApiContext context)
         if (!MayUseEngine(http) || context.Engines.Local is not { } local)
             return null;
         var (found, _) = await new EngineView(context.Engines, null, [local])
-            .CallAllAsync(Task.FromResult, EngineView.ListPatience, http.RequestAborted);
+            .CallAllAsync(Task.FromResult, EngineView.ListTimeout, http.RequestAborted);
         return found.IsEmpty ? null : local;
     }
 

@@ -17,7 +17,7 @@ internal static class NetworkMapper
     /// <exception cref="ApiException">a setting is not supported</exception>
     public static NetworkSpec Read(NetworkCreateDto dto)
     {
-        RefuseUnavailable(dto);
+        RejectUnsupported(dto);
         return new NetworkSpec
         {
             Name = dto.Name ?? "",
@@ -34,13 +34,13 @@ internal static class NetworkMapper
                 Range = pool.IpRange ?? "",
                 Gateway = pool.Gateway ?? "",
                 Reserved = StringMap.Empty.AddRange(Wire.Texts(pool.AuxiliaryAddresses)
-                    .Select(one => KeyValuePair.Create(one.Key, Normalize(one.Value)))),
+                    .Select(item => KeyValuePair.Create(item.Key, Normalize(item.Value)))),
             }),
             ConfigFrom = dto.ConfigFrom?.Network ?? "",
         };
     }
 
-    /// <param name="reader">the stored name of the namespace that sees the result; null for the network's own</param>
+    /// <param name="reader">the stored name of the requesting namespace; null means the network's own</param>
     public static NetworkDto Write(SwarmNetwork network, string? reader)
     {
         var dto = Write(network);
@@ -81,13 +81,13 @@ internal static class NetworkMapper
     };
 
     /// <summary>Includes the attached containers and peer nodes.</summary>
-    /// <param name="here">the node whose containers are listed</param>
-    /// <param name="verbose">with the services and tasks of all nodes</param>
-    public static NetworkDto Write(StateSnapshot state, SwarmNetwork network, NodeId? here, bool verbose)
+    /// <param name="localNode">the node whose containers are listed</param>
+    /// <param name="verbose">includes the services and tasks of all nodes</param>
+    public static NetworkDto Write(StateSnapshot state, SwarmNetwork network, NodeId? localNode, bool verbose)
     {
         var users = NetworkUsers.Of(state, network.Id);
         var dto = Write(network, state.Scope);
-        dto.Containers = Containers(state, network, users, here);
+        dto.Containers = Containers(state, network, users, localNode);
         dto.Peers = Wire.ListOrNull(Nodes(state, users), node => new PeerDto
         {
             Name = node.Description.Hostname, Ip = DataAddress(node),
@@ -145,12 +145,12 @@ internal static class NetworkMapper
     private static bool IsIpv6(string text) => text.Contains(':', StringComparison.Ordinal);
 
     /// <summary>Whether the network is local to the engine that receives the request.</summary>
-    public static bool IsOfOneEngine(NetworkCreateDto dto) =>
+    public static bool IsEngineLocal(NetworkCreateDto dto) =>
         dto.ConfigOnly || (!IsOverlay(dto) && dto.Scope != PredefinedNetworks.SwarmScope);
 
     private static bool IsOverlay(NetworkCreateDto dto) => dto.Driver is null or "" or NetworkSpec.Overlay;
 
-    private static void RefuseUnavailable(NetworkCreateDto dto)
+    private static void RejectUnsupported(NetworkCreateDto dto)
     {
         if (dto.ConfigOnly)
             throw ApiException.NotImplemented("ConfigOnly: config-only networks are stored by each node's engine: "
@@ -167,7 +167,7 @@ internal static class NetworkMapper
         if (IsOverlay(dto) && dto.Scope == PredefinedNetworks.LocalScope)
             throw ApiException.Bad("Scope: an overlay network spans all nodes: omit the scope, or set it to "
                 + PredefinedNetworks.SwarmScope);
-        if (IsOfOneEngine(dto))
+        if (IsEngineLocal(dto))
             throw ApiException.Bad($"Driver: a network with driver '{dto.Driver}' is local to one node's engine: "
                 + "create it on that node (docker -H unix:///var/run/docker.sock network create). Use --driver overlay "
                 + "for a network that spans nodes, or --scope swarm for a network that each node's engine creates for "
@@ -197,7 +197,7 @@ internal static class NetworkMapper
 
     private static ImmutableArray<Node> Nodes(StateSnapshot state, NetworkUsers users) =>
     [
-        .. users.Tasks.Select(task => task.NodeId).Concat(users.Containers.Select(one => (NodeId?)one.NodeId))
+        .. users.Tasks.Select(task => task.NodeId).Concat(users.Containers.Select(item => (NodeId?)item.NodeId))
             .Distinct().Select(id => id is { } node ? state.Node(node) : null).OfType<Node>(),
     ];
 
@@ -205,13 +205,13 @@ internal static class NetworkMapper
         node.Description.Networking is { DataAddress.Length: > 0 } net ? net.DataAddress : node.Status.Address;
 
     private static ImmutableSortedDictionary<string, NetworkContainerDto> Containers(
-        StateSnapshot state, SwarmNetwork network, NetworkUsers users, NodeId? here)
+        StateSnapshot state, SwarmNetwork network, NetworkUsers users, NodeId? localNode)
     {
-        var tasks = users.Tasks.Where(task => task.NodeId == here).Select(task => KeyValuePair.Create(
+        var tasks = users.Tasks.Where(task => task.NodeId == localNode).Select(task => KeyValuePair.Create(
             task.Status.Container?.ContainerId is { Length: > 0 } id ? id : task.Id.Value,
             Container(network, AddressOf(task, network), TaskMapper.NameOf(state.SpecOf(task), task))));
-        var others = users.Containers.Where(one => one.NodeId == here).Select(one => KeyValuePair.Create(
-            one.Endpoint, Container(network, one.Address, "") with { EndpointId = one.Endpoint }));
+        var others = users.Containers.Where(item => item.NodeId == localNode).Select(item => KeyValuePair.Create(
+            item.Endpoint, Container(network, item.Address, "") with { EndpointId = item.Endpoint }));
         return tasks.Concat(others).ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 

@@ -2,7 +2,7 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>The uses of the network routes that reach beyond the caller's namespace.</summary>
+/// <summary>Authorizes network requests whose effects reach beyond the caller's namespace.</summary>
 internal static class NetworkPrivileges
 {
     private static readonly Permission HostNetworking = new(Verb.Use, "host-namespace");
@@ -24,7 +24,7 @@ internal static class NetworkPrivileges
                 + "use --driver overlay");
     }
 
-    /// <summary>Nodes route a subnet's addresses before all others, so a chosen one can capture any traffic.</summary>
+    /// <summary>A subnet's route takes precedence on the nodes, so a chosen subnet can capture any traffic.</summary>
     /// <exception cref="ApiException">the caller must not create the network</exception>
     public static void RequireToCreate(Caller caller, NetworkSpec spec)
     {

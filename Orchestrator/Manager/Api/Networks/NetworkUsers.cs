@@ -11,16 +11,16 @@ internal sealed record NetworkUsers(
     /// <summary>The last revisions of removed services that keep their addresses for their dependents.</summary>
     public ImmutableArray<ServiceRevision> Removed { get; private init; } = [];
 
-    /// <summary>In the order of their ids.</summary>
+    /// <summary>Ordered by id. Found through claims: the unique keys, such as addresses, that objects hold.</summary>
     public static NetworkUsers Of(StateSnapshot state, NetworkId network)
     {
         var keys = new SortedSet<string>(
             state.Claims.StartingWith(Claim.OnNetwork(network)).Select(claim => claim.Value), StringComparer.Ordinal);
         return new NetworkUsers(
-            Among(keys, state.Services), Among(keys, state.Tasks), Among(keys, state.Containers),
-            Among(keys, state.All(StoredKinds.ServiceNames)))
+            Lookup(keys, state.Services), Lookup(keys, state.Tasks), Lookup(keys, state.Containers),
+            Lookup(keys, state.All(StoredKinds.ServiceNames)))
         {
-            Removed = Among(keys, state.Revisions),
+            Removed = Lookup(keys, state.Revisions),
         };
     }
 
@@ -32,6 +32,6 @@ internal sealed record NetworkUsers(
         return users with { Services = [.. services] };
     }
 
-    private static ImmutableArray<T> Among<T>(IEnumerable<string> keys, IReadOnlyDictionary<string, T> table) =>
+    private static ImmutableArray<T> Lookup<T>(IEnumerable<string> keys, IReadOnlyDictionary<string, T> table) =>
         [.. keys.Where(table.ContainsKey).Select(key => table[key])];
 }

@@ -45,7 +45,7 @@ internal static class NetworkWrites
         var network = Lookups.Network(manager.State, name);
         NetworkPrivileges.RequireToRemove(manager.Caller, network);
         var id = network.Id;
-        // After either limit, the refusal names the remaining users.
+        // After either timeout, the error names the remaining users.
         await manager.WaitUntilAsync(state => !MayBeDetaching(state, id), DetachmentDelay, ct);
         await manager.WaitUntilAsync(state => !IsStopping(state, id), StopTimeout, ct);
         await manager.UntilAcceptedAsync(state => Removal(state, Lookups.Network(state, id.Value)), ct);
@@ -111,9 +111,9 @@ internal static class NetworkWrites
         if (IsUsedElsewhere(state.Unscoped, network))
             throw ApiException.Bad($"network {network.Spec.Name} is in use in another namespace", ErrorCodes.InUse);
         if (network.Spec.Ingress
-            && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publishes)
+            && state.Services.Values.FirstOrDefault(service => !service.IngressPorts.IsEmpty) is { } publisher)
             throw ApiException.Bad($"ingress network {network.Spec.Name} cannot be removed because service "
-                + $"{Name(publishes)} depends on it: the service publishes ports through the routing mesh",
+                + $"{Name(publisher)} depends on it: the service publishes ports through the routing mesh",
                 ErrorCodes.InUse);
         var users = NetworkUsers.Keeping(state, network.Id);
         var lost = NetworkUsers.Of(state.Unscoped, network.Id).Tasks.Where(task => IsAbandoned(state, task)).ToArray();
@@ -122,7 +122,7 @@ internal static class NetworkWrites
             .. users.Services.Select(service => $"service {Name(service)}"),
             .. users.Removed.Select(last => $"the removed service {last.Spec.Name}, which stops after its dependents"),
             .. users.Names.Select(name => $"service name {name.Spec.Name}"),
-            .. users.Containers.Select(one => $"a container on node {NodeName(state, one.NodeId)}"),
+            .. users.Containers.Select(user => $"a container on node {NodeName(state, user.NodeId)}"),
             .. users.Services.IsEmpty
                 ? users.Tasks.Except(lost).Select(
                     task => $"task {state.NameOf(task)} on node {NodeName(state, task.NodeId)}")
@@ -141,7 +141,7 @@ internal static class NetworkWrites
         return users.Tasks.Where(task => !IsAbandoned(state, task)).Select(state.SpecOf)
             .Concat(users.Services.Select(service => service.Spec)).Concat(users.Removed.Select(last => last.Spec))
             .Select(spec => spec.Namespace).Concat(users.Names.Select(name => name.Namespace))
-            .Any(space => space != network.Namespace);
+            .Any(ns => ns != network.Namespace);
     }
 
     private static string Name(Service service) => $"{service.Spec.Name} ({service.Id})";

@@ -12,7 +12,7 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
     private readonly DateTimeOffset? _until = filters["until"] switch
     {
         [] => null,
-        [var text] => Moment(text, now),
+        [var text] => ParseTime(text, now),
         _ => throw ApiException.Bad("Invalid filter 'until': more than one until filter specified"),
     };
 
@@ -24,9 +24,9 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
         && (filters["label!"].Count == 0 || !filters.Labels("label!", labels));
 
     /// <summary>An age like <c>24h</c> or <c>1h30m</c>, unix seconds, or RFC 3339.</summary>
-    private static DateTimeOffset Moment(string text, DateTimeOffset now)
+    private static DateTimeOffset ParseTime(string text, DateTimeOffset now)
     {
-        if (Age(text) is { } age && age < now - DateTimeOffset.MinValue)
+        if (ParseAge(text) is { } age && age < now - DateTimeOffset.MinValue)
             return now - age;
         if (decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
             && seconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds())
@@ -38,7 +38,7 @@ internal sealed class PruneFilter(ListFilters filters, DateTimeOffset now)
                 + "timestamp, or a time such as 2026-11-20T17:00:00Z");
     }
 
-    private static TimeSpan? Age(string text)
+    private static TimeSpan? ParseAge(string text)
     {
         var rest = text.AsSpan();
         var total = 0.0;

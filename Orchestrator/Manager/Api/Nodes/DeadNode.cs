@@ -4,30 +4,30 @@ using Orchestrator.Manager.Sessions.Networks;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>The node that <c>node replace</c> means. It may have been removed already.</summary>
+/// <summary>The target of <c>node replace</c>. The node may have been removed already.</summary>
 internal sealed record DeadNode(NodeId Id, string Hostname)
 {
     /// <summary>A new host may have the same name, so nodes that are down or removed come first.</summary>
-    /// <param name="state">of all namespaces</param>
+    /// <param name="state">covers all namespaces</param>
     public static DeadNode Find(StateSnapshot state, string text)
     {
-        var named = state.Nodes.Values.Where(node => IsMeant(node.Key, node.Description.Hostname)).ToList();
+        var named = state.Nodes.Values.Where(node => Matches(node.Key, node.Description.Hostname)).ToList();
         var down = named.FindAll(node => node.IsDown);
         if (down is [var only])
             return new(only.Id, only.Description.Hostname);
-        var left = state.Volumes.Values
-            .Where(copy => IsMeant(copy.NodeId.Value, copy.Hostname) && state.Node(copy.NodeId) is null)
+        var leftover = state.Volumes.Values
+            .Where(copy => Matches(copy.NodeId.Value, copy.Hostname) && state.Node(copy.NodeId) is null)
             .MaxBy(copy => copy.Meta.CreatedAt);
-        if (down.Count == 0 && left is not null)
-            return new(left.NodeId, left.Hostname);
-        // Only its event tells a completed replacement from a misspelled name.
-        if (named.Count == 0 && state.Events.Behind(EventPlace.Beginning).LastOrDefault(one =>
-            one is { Type: "node", Action: "remove" } && IsMeant(one.Subject, one.Attributes["name"])) is { } removal)
+        if (down.Count == 0 && leftover is not null)
+            return new(leftover.NodeId, leftover.Hostname);
+        // Only the removal event distinguishes a completed replacement from a misspelled name.
+        if (named.Count == 0 && state.Events.Behind(EventPlace.Beginning).LastOrDefault(evt =>
+            evt is { Type: "node", Action: "remove" } && Matches(evt.Subject, evt.Attributes["name"])) is { } removal)
             return new(new(removal.Subject), removal.Attributes["name"]);
         var found = Lookups.Node(state, text);
         return new(found.Id, found.Description.Hostname);
 
-        bool IsMeant(string id, string host) => id == text || host.Equals(text, StringComparison.OrdinalIgnoreCase);
+        bool Matches(string id, string host) => id == text || host.Equals(text, StringComparison.OrdinalIgnoreCase);
     }
 
     /// <exception cref="ApiException">the host may have newer data than the backups, and still write</exception>
@@ -42,8 +42,8 @@ internal sealed record DeadNode(NodeId Id, string Hostname)
     }
 
     /// <summary>
-    /// Also pings the host's kernel. The stored result of the leader's pings does not tell a response from a ping that
-    /// could not be sent.
+    /// Also pings the host's kernel. The stored result of the leader's pings does not distinguish a response from a
+    /// ping that could not be sent.
     /// </summary>
     /// <inheritdoc cref="RequireDown"/>
     public async Task RequireDeadAsync(ManagerContext manager, CancellationToken ct)

@@ -18,21 +18,21 @@ internal static class ManagerLoss
         if (others.Length == 0)
             throw ApiException.Bad(NodeRefusals.LastToDemote);
         // Managers that are being demoted do not count, even if they are still Raft members.
-        var left = RemainingVoters.Of(group, member => others.Any(other => other.Id == member.Node));
+        var voters = RemainingVoters.Of(group, member => others.Any(other => other.Id == member.Node));
         if (group.MemberOf(node.Id) is { Votes: true })
-            RequireQuorum(node, left, force);
+            RequireQuorum(node, voters, force);
         return others.Select(Change.Require);
     }
 
-    private static void RequireQuorum(Node node, RemainingVoters left, bool force)
+    private static void RequireQuorum(Node node, RemainingVoters voters, bool force)
     {
-        if (left.All == 0)
+        if (voters.All == 0)
             throw ApiException.Bad($"{NodeRefusals.LastToDemote}: the other managers cannot vote yet. Wait until they "
                 + "have caught up and node ls shows them as managers");
-        if (left.Margin < 0 && !force)
+        if (voters.Margin < 0 && !force)
             throw ApiException.Bad("can't remove member from the raft: this would result in a loss of quorum: without "
-                + $"node {node.Id}, {left.Reachable} of the {left.All} remaining managers are reachable, and "
-                + $"{left.Needed} are needed for a quorum. Bring managers back first, or demote an unreachable one; "
+                + $"node {node.Id}, {voters.Reachable} of the {voters.All} remaining managers are reachable, and "
+                + $"{voters.Needed} are needed for a quorum. Bring managers back first, or demote an unreachable one; "
                 + "use swarmnet node demote --force only if the unreachable managers will never return");
     }
 }

@@ -17,7 +17,7 @@ internal static class NodeList
             && filters.AnyPrefix("name", node.Description.Hostname)
             && filters.Labels("label", node.Description.EngineLabels)
             && filters.Labels("node.label", node.Spec.Labels)
-            && filters.Any("role", role => ApiWords.Role(role) == node.Spec.Role)
+            && filters.Any("role", role => ApiEnums.Role(role) == node.Spec.Role)
             && filters.Any("membership", IsAccepted));
     }
 

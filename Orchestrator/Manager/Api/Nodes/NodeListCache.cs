@@ -13,23 +13,23 @@ namespace Orchestrator.Manager.Api.Nodes;
 /// </summary>
 internal sealed class NodeListCache
 {
-    private volatile KeptNodeList? _last;
+    private volatile CachedList? _last;
 
     public ReadOnlyMemory<byte> Get(StateSnapshot state, ClusterTrust trust, GroupStatus group)
     {
-        var known = _last;
-        if (known is not null && ReferenceEquals(known.Nodes, state.Nodes)
-            && ReferenceEquals(known.Trust, trust) && known.Group.IsSameAs(group))
-            return known.Body;
+        var cached = _last;
+        if (cached is not null && ReferenceEquals(cached.Nodes, state.Nodes)
+            && ReferenceEquals(cached.Trust, trust) && cached.Group.IsSameAs(group))
+            return cached.Body;
         var mapper = new NodeMapper(trust, group);
         IReadOnlyList<NodeDto> list = [.. state.Nodes.Values.Select(mapper.Write)];
         using var buffer = new PooledBuffer();
         Respond.Write(buffer, list, WireJson.Default.IReadOnlyListNodeDto);
         var body = buffer.Written.ToArray();
-        _last = new KeptNodeList(state.Nodes, trust, group, body);
+        _last = new CachedList(state.Nodes, trust, group, body);
         return body;
     }
 
-    private sealed record KeptNodeList(
+    private sealed record CachedList(
         SortedMap<Node> Nodes, ClusterTrust Trust, GroupStatus Group, ReadOnlyMemory<byte> Body);
 }

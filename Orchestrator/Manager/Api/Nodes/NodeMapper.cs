@@ -52,8 +52,8 @@ internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
     {
         Name = dto.Name ?? "",
         Labels = Wire.Texts(dto.Labels),
-        Role = ApiWords.Role(dto.Role ?? ""),
-        Availability = ApiWords.AvailabilityOf(dto.Availability ?? ""),
+        Role = ApiEnums.Role(dto.Role ?? ""),
+        Availability = ApiEnums.AvailabilityOf(dto.Availability ?? ""),
     };
 
     public static PlatformDto Platform(Platform platform) =>

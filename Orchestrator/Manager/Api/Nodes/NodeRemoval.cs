@@ -8,12 +8,12 @@ using Orchestrator.Manager.Api.Volumes.Paths;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
-/// Lists the data that a node takes with it. Its removal deletes none: the rows of the volumes and paths that tasks
-/// need stay, so those tasks wait, and the host gets them back when it joins again. Pure.
+/// Lists the data that stays on a removed node. The removal deletes no data. The records of volumes and paths that
+/// tasks need remain, so those tasks wait until the host joins again. Pure.
 /// </summary>
 internal static class NodeRemoval
 {
-    /// <param name="state">of all namespaces</param>
+    /// <param name="state">covers all namespaces</param>
     public static NodeRemovalDto Check(StateSnapshot state, Node node, Caller caller)
     {
         var view = new VolumeView(state);
@@ -44,15 +44,15 @@ internal static class NodeRemoval
         var waiting = use.UsedBy.Except(use.FailsOver).ToList();
         if (waiting.Count == 0 || copy.Slots.IsEmpty)
             return text;
-        var space = Namespaces.FromStored(copy.Namespace);
-        var arguments = space == caller.Namespace ? copy.PlainName : $"{copy.PlainName} --namespace {space}";
+        var ns = Namespaces.FromStored(copy.Namespace);
+        var arguments = ns == caller.Namespace ? copy.PlainName : $"{copy.PlainName} --namespace {ns}";
         return $"{text} {string.Join(", ", waiting)} will wait until the host joins again. To run elsewhere, "
             + VolumeAdvice.NodeLost(copy.Hostname, arguments);
     }
 
     private static string NameOf(Volume copy, Caller caller)
     {
-        var space = Namespaces.FromStored(copy.Namespace);
-        return space == caller.Namespace ? copy.PlainName : $"{space}/{copy.PlainName}";
+        var ns = Namespaces.FromStored(copy.Namespace);
+        return ns == caller.Namespace ? copy.PlainName : $"{ns}/{copy.PlainName}";
     }
 }

@@ -11,7 +11,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>The steps of <c>node replace</c>. Each can be repeated: the volumes' rows record what is left.</summary>
+/// <summary>The steps of <c>node replace</c>. Each can be retried: the volume records track the progress.</summary>
 internal sealed class ReplacementEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/nodes/{id}/replacement";
@@ -60,7 +60,7 @@ internal sealed class ReplacementEndpoints(ApiContext context)
             if (run is not null || lost is null)
                 return [];
             run = new RestoreRequest(manager, state, volume.Name, request).ToRun();
-            // Writing the row refuses a concurrent request, whose restore would discard the writes after this one.
+            // Updating the volume makes a concurrent request conflict. A second restore would discard newer writes.
             return [Change.Create(run), Change.Update(lost)];
         }, http.RequestAborted);
         manager.Audit?.Name = volume.Name;

@@ -3,11 +3,11 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>Warns of the tasks that a change of a node leaves without any node. Pure.</summary>
+/// <summary>Warns about tasks that have no eligible node after a node update. Pure.</summary>
 internal static class StrandedTasks
 {
-    /// <param name="state">after the change, of all namespaces</param>
-    /// <param name="tasks">those that ran on the node before the change</param>
+    /// <param name="state">the state of all namespaces after the update</param>
+    /// <param name="tasks">the tasks that ran on the node before the update</param>
     public static IReadOnlyList<string> WarningsFor(StateSnapshot state, IEnumerable<ServiceTask> tasks)
     {
         var warnings = new List<string>();

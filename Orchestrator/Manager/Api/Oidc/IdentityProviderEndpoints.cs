@@ -67,7 +67,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
     {
         var manager = context.RequireManager(http);
         var request = await RequestBody.ReadAsync(http, OidcJson.Wire.IdentityProviderDto);
-        // Access can be taken away while the issuer is down, so only a new CA is verified.
+        // Revoking access must work while the issuer is down, so only a new CA is verified.
         if (request.CaCertificate is not null)
             await VerifyAsync(Updated(manager.State), manager.Time);
         await manager.UntilAcceptedAsync(state =>
@@ -79,7 +79,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
 
         IdentityProvider Updated(StateSnapshot state)
         {
-            var old = Managed(http, state);
+            var old = FindEditable(http, state);
             return request.Version is { } version && version != old.Meta.Version
                 ? throw ApiException.OutOfSequence()
                 : ProviderMapper.Apply(old, request, manager.Caller.Namespace) with
@@ -92,7 +92,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
     private async Task RemoveAsync(HttpContext http)
     {
         await context.RequireManager(http).UntilAcceptedAsync(
-            state => [Change.Delete(Managed(http, state))], http.RequestAborted);
+            state => [Change.Delete(FindEditable(http, state))], http.RequestAborted);
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
@@ -112,7 +112,7 @@ internal sealed class IdentityProviderEndpoints(ApiContext context)
         ?? throw ApiException.Missing($"identity provider {http.RouteText("name")} not found");
 
     /// <summary>Any change, such as of the groups claim, can redirect all the roles that the provider grants.</summary>
-    private static IdentityProvider Managed(HttpContext http, StateSnapshot state)
+    private static IdentityProvider FindEditable(HttpContext http, StateSnapshot state)
     {
         var provider = Find(http, state);
         RoleBindings.RequireHeld(

@@ -12,7 +12,7 @@ internal static class OidcTokens
 {
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
 
-    /// <summary>Only asymmetric ones: with HS256, a public key or the client secret would sign tokens.</summary>
+    /// <summary>Asymmetric only: with HS256, a public key or the client secret could sign tokens.</summary>
     private static readonly string[] Algorithms =
         ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
 
@@ -72,9 +72,9 @@ internal static class OidcTokens
         try
         {
             var unverified = new JsonWebToken(token);
-            return state.All(StoredKinds.IdentityProviders).Values.Where(one => one.Issuer == unverified.Issuer)
-                .OrderBy(one => !unverified.Audiences.Contains(one.Audience, StringComparer.Ordinal))
-                .ThenBy(one => one.Name, StringComparer.Ordinal).FirstOrDefault();
+            return state.All(StoredKinds.IdentityProviders).Values.Where(stored => stored.Issuer == unverified.Issuer)
+                .OrderBy(stored => !unverified.Audiences.Contains(stored.Audience, StringComparer.Ordinal))
+                .ThenBy(stored => stored.Name, StringComparer.Ordinal).FirstOrDefault();
         }
         catch (Exception e) when (e is ArgumentException or SecurityTokenException or FormatException or JsonException)
         {

@@ -20,14 +20,14 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
     private const int DefaultIntervalSeconds = 5;
     private const int MaxIntervalSeconds = 60;
 
-    private static readonly string[] UsualScopes = ["profile", "email", "groups"];
+    private static readonly string[] DefaultScopes = ["profile", "email", "groups"];
 
     private readonly IssuerClient _issuer = new(provider, time);
 
     /// <summary>Google has the parameter <c>access_type</c> instead of the scope <c>offline_access</c>.</summary>
     private bool IsGoogle => metadata.Issuer == "https://accounts.google.com";
 
-    /// <summary>By a member of its discovery document, because each national cloud has another host.</summary>
+    /// <summary>Detected by a discovery document field, because each national cloud has its own host.</summary>
     private bool IsEntraId => metadata.AdditionalData.ContainsKey("cloud_instance_name")
         || provider.Issuer.StartsWith("https://login.microsoftonline.com/", StringComparison.Ordinal);
 
@@ -42,8 +42,8 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
                 ["response_type"] = "code", ["client_id"] = provider.Audience, ["redirect_uri"] = redirectUri,
                 ["scope"] = string.Join(' ', scopes), ["state"] = state, ["nonce"] = NonceOf(verifier),
                 ["code_challenge"] = Digest(verifier), ["code_challenge_method"] = "S256",
-                // OpenID Connect Core, 11 requires consent for offline access. Entra ID does not, and would ask for an
-                // administrator's approval at every login.
+                // OpenID Connect Core, section 11 requires consent for offline access. Entra ID does not, and would
+                // require an administrator's approval at every login.
                 ["prompt"] = RequestsOfflineAccess(offline) && !IsEntraId ? "consent" : null,
                 ["access_type"] = RequestsOfflineAccess(offline) && IsGoogle ? "offline" : null,
             });
@@ -144,7 +144,7 @@ internal sealed class SignInFlows(IdentityProvider provider, OpenIdConnectConfig
 
     private string[] Scopes(bool offline) =>
     [
-        .. (provider.Scopes.IsEmpty ? UsualScopes.Intersect(metadata.ScopesSupported) : provider.Scopes)
+        .. (provider.Scopes.IsEmpty ? DefaultScopes.Intersect(metadata.ScopesSupported) : provider.Scopes)
             .Except([OfflineScope]).Concat(RequestsOfflineAccess(offline) && !IsGoogle ? [OfflineScope] : [])
             .Prepend("openid").Distinct(),
     ];

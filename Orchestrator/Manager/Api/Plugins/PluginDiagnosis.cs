@@ -71,7 +71,7 @@ internal static class PluginDiagnosis
         var added = first.Points & ~plugin.Points & ~ExtensionPoints.Discovery;
         if (added != ExtensionPoints.None)
             yield return new Finding(Severity.Warn, Check,
-                $"plugin {plugin.Name} has gained the extension point {string.Join(", ", PluginWords.Of(added))}",
+                $"plugin {plugin.Name} has gained the extension point {string.Join(", ", PluginTerms.Of(added))}",
                 "only the extension points from the time of enabling are used",
                 $"run swarmnet plugin enable {plugin.Name}");
         if (PluginSettings.Undeclared(first, plugin.Settings.Keys) is { } undeclared)

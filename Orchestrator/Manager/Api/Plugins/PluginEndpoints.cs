@@ -63,7 +63,7 @@ internal sealed class PluginEndpoints(ApiContext context)
         var nodes = manager.State.Nodes.Values.Where(
             node => planned.RunsOn(node.Spec.Role) && (enables || !PluginWrites.SetsOnlyPolicy(request)));
         var survey = await PluginSurvey.RunAsync(context, manager, nodes, name, ct);
-        // New settings may repair a plugin, so only the processes that their restart would lose are a reason to refuse.
+        // New settings may repair a plugin, so only a running process that would fail to restart blocks the change.
         if (!enables)
             survey = survey.RemoveAll(node => node.Of(name).Phase != PluginPhase.Running);
         var warnings = PluginWrites.CheckNodes(planned, survey, request.Force);
@@ -77,7 +77,7 @@ internal sealed class PluginEndpoints(ApiContext context)
             http, new PluginUpdateResponseDto { Warnings = warnings }, PluginJson.Wire.PluginUpdateResponseDto);
     }
 
-    /// <summary>Needs neither the plugin's files nor its process, so it is the way out of a broken plugin.</summary>
+    /// <summary>Needs neither the plugin's files nor its process, so it works for a broken plugin.</summary>
     private async Task DisableAsync(HttpContext http)
     {
         var (manager, name) = (context.RequireManager(http), NameOf(http));
@@ -104,9 +104,9 @@ internal sealed class PluginEndpoints(ApiContext context)
     private static PluginRecord RecordOf(StateSnapshot state, string name) =>
         state.All(StoredKinds.Plugins).GetValueOrDefault(name) ?? new PluginRecord { Name = name };
 
-    private static string NameOf(HttpContext http) => http.RouteText("name") is var name && PluginWords.IsName(name)
+    private static string NameOf(HttpContext http) => http.RouteText("name") is var name && PluginTerms.IsName(name)
         ? name
-        : throw ApiException.Bad($"\"{name}\" is not a valid plugin name: {PluginWords.NameRule}");
+        : throw ApiException.Bad($"\"{name}\" is not a valid plugin name: {PluginTerms.NameRule}");
 
     /// <summary>For the audit log: the names of the changed settings, never their values.</summary>
     private static string Describe(string name, PluginUpdateDto request) => string.Join(' ', (string[])

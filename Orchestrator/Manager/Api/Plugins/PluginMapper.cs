@@ -24,7 +24,7 @@ internal static class PluginMapper
             Version = manifest?.Version ?? "",
             Author = manifest?.Author ?? "",
             Description = manifest?.Description ?? "",
-            ExtensionPoints = PluginWords.Of(points),
+            ExtensionPoints = PluginTerms.Of(points),
             Enabled = record.Enabled,
             Timeout = record.Timeout.Ticks * TimeSpan.NanosecondsPerTick,
             OnFailure = record.FailsOpen ? Allow : Refuse,
@@ -38,7 +38,7 @@ internal static class PluginMapper
                    select new PluginNodeDto
                    {
                        NodeID = node.Node.Id.Value, Hostname = node.Node.Description.Hostname, Needed = isNeeded,
-                       Version = report.Manifest?.Version ?? "", State = PluginWords.Of(report.Phase),
+                       Version = report.Manifest?.Version ?? "", State = PluginTerms.Of(report.Phase),
                        Error = report.Error, Restarts = report.Restarts, Since = report.Since,
                    },
             ],

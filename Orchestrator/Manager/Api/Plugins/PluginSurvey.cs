@@ -3,7 +3,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Plugins;
 
-/// <summary>What one node reports about its plugins.</summary>
+/// <summary>One node's plugin reports.</summary>
 /// <param name="Absent">the phase of a plugin without a report</param>
 /// <param name="Error">the reason for that phase</param>
 internal sealed record NodePlugins(
@@ -14,7 +14,7 @@ internal sealed record NodePlugins(
         ?? new PluginReport { Name = name, Phase = Absent, Error = Error };
 }
 
-/// <summary>Asks nodes for their plugins. Status is not stored, so a crash loop costs the Raft log nothing.</summary>
+/// <summary>Queries nodes for plugin status. It is not stored, so a crash loop does not grow the Raft log.</summary>
 internal static class PluginSurvey
 {
     private const int MaxConcurrentNodes = 32;
@@ -28,7 +28,7 @@ internal static class PluginSurvey
         ApiContext context, ManagerContext manager, IEnumerable<Node> nodes, string name, CancellationToken ct)
     {
         var self = context.Node.Status.NodeId;
-        using var turns = new SemaphoreSlim(MaxConcurrentNodes);
+        using var permits = new SemaphoreSlim(MaxConcurrentNodes);
         using var deadline = new CancellationTokenSource(TotalTimeout, manager.Time);
         var ordered = nodes.OrderBy(node => node.Id != self).ThenByDescending(node => node.Spec.Role)
             .ThenBy(node => node.Description.Hostname, StringComparer.Ordinal);
@@ -42,31 +42,31 @@ internal static class PluginSurvey
                 return new(node, [], PluginPhase.Unknown, "the node is not ready");
             if (!node.Description.Abilities.HasFlag(AgentAbilities.Plugins))
                 return new(node, [], PluginPhase.Unsupported, "the node runs an older version of swarmnet");
-            await turns.WaitAsync(ct);
+            await permits.WaitAsync(ct);
             try
             {
-                return await AskAsync(manager, node, name, deadline.Token, ct);
+                return await QueryAsync(manager, node, name, deadline.Token, ct);
             }
             finally
             {
-                turns.Release();
+                permits.Release();
             }
         }
     }
 
-    private static async Task<NodePlugins> AskAsync(
+    private static async Task<NodePlugins> QueryAsync(
         ManagerContext manager, Node node, string name, CancellationToken deadline, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(NodeTimeout, manager.Time);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token, deadline);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token, deadline);
         try
         {
             await using var stream = await manager.Streams.OpenAsync(
-                node.Id, new PluginStreamRequest { Name = name }, life.Token);
-            await stream.CompleteWritesAsync(life.Token);
+                node.Id, new PluginStreamRequest { Name = name }, stop.Token);
+            await stream.CompleteWritesAsync(stop.Token);
             List<PluginReport> reports = [];
             while (reports.Count < 2 * PluginDirectory.MaxPlugins
-                && await FrameStream.ReadFrameAsync<PluginReport>(stream, PluginReport.MaxBytes, life.Token) is { } one)
+                && await FrameStream.ReadFrameAsync<PluginReport>(stream, PluginReport.MaxBytes, stop.Token) is { } one)
                 reports.Add(one);
             return new(node, [.. reports]);
         }

@@ -26,7 +26,7 @@ internal sealed class QueueEndpoints(ApiContext context)
     private Task InspectAsync(HttpContext http)
     {
         var name = http.RouteText("name");
-        var queue = VisibleTo(http).FirstOrDefault(one => one.Name == name)
+        var queue = VisibleTo(http).FirstOrDefault(found => found.Name == name)
             ?? throw ApiException.Missing($"queue {name} not found");
         return Respond.JsonAsync(http, queue, QueueJson.Wire.QueueDto);
     }

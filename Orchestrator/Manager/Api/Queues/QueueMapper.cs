@@ -15,7 +15,7 @@ internal static class QueueMapper
     public static QueueSettings? Apply(QueueSettings? stored, QueueSettingsDto request)
     {
         stored ??= new();
-        var guarantees = stored.Guarantees.ToDictionary(one => one.Resource, StringComparer.Ordinal);
+        var guarantees = stored.Guarantees.ToDictionary(item => item.Resource, StringComparer.Ordinal);
         foreach (var (resource, requested) in request.Guarantees ?? ImmutableDictionary<string, GuaranteeDto>.Empty)
             if (Read(resource, requested) is { } guarantee)
                 guarantees[resource] = guarantee;
@@ -33,11 +33,11 @@ internal static class QueueMapper
                 _ => throw ApiException.Bad(
                     $"Queue.Weight must be from 1 to {QueueSettings.MaxWeight}, or -1 to remove it"),
             },
-            Guarantees = [.. guarantees.Values.OrderBy(one => one.Resource, StringComparer.Ordinal)],
+            Guarantees = [.. guarantees.Values.OrderBy(item => item.Resource, StringComparer.Ordinal)],
             Reclaim = request.Reclaim is { } word ? PolicyOf(word) : stored.Reclaim,
             IsProtected = !request.Reclaimable ?? stored.IsProtected,
         };
-        if (settings.Reclaim == ReclaimPolicy.Guarantee && !settings.Guarantees.Any(one => one.Amount > 0))
+        if (settings.Reclaim == ReclaimPolicy.Guarantee && !settings.Guarantees.Any(item => item.Amount > 0))
             throw ApiException.Bad("Queue.Reclaim: \"guarantee\" has no effect without a guarantee: set one, or use "
                 + "\"fair-share\" or \"never\"");
         return settings.Describe().Any() ? settings : null;
@@ -78,8 +78,8 @@ internal static class QueueMapper
     {
         Weight = settings.Weight,
         Guarantees = settings.Guarantees.ToDictionary(
-            one => one.Resource,
-            one => one.IsRelative ? new GuaranteeDto { Percent = one.Percent } : new() { Amount = one.Amount },
+            item => item.Resource,
+            item => item.IsRelative ? new GuaranteeDto { Percent = item.Percent } : new() { Amount = item.Amount },
             StringComparer.Ordinal),
         Reclaim = settings.Reclaim.Word(),
         Reclaimable = !settings.IsProtected,
@@ -92,10 +92,10 @@ internal static class QueueMapper
         Settings = Write(queue.Settings),
         Resources =
         [
-            .. queue.Resources.Select(one => new QueueResourceDto
+            .. queue.Resources.Select(item => new QueueResourceDto
             {
-                Name = one.Name, Capacity = one.Capacity, Guaranteed = one.Guaranteed, Allocated = one.Allocated,
-                Borrowed = one.Borrowed,
+                Name = item.Name, Capacity = item.Capacity, Guaranteed = item.Guaranteed, Allocated = item.Allocated,
+                Borrowed = item.Borrowed,
             }),
         ],
         DominantShare = queue.DominantShare,
@@ -105,7 +105,7 @@ internal static class QueueMapper
     };
 
     private static ResourceGuarantee? GuaranteeOf(ClusterNamespace? row, string resource) =>
-        row?.Queue?.Guarantees.FirstOrDefault(one => one.Resource == resource);
+        row?.Queue?.Guarantees.FirstOrDefault(item => item.Resource == resource);
 
     private static ResourceGuarantee? Read(string resource, GuaranteeDto? requested) => requested switch
     {

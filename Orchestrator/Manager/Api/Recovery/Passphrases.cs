@@ -10,15 +10,15 @@ internal static class Passphrases
     {
         if (string.IsNullOrEmpty(passphrase))
             throw ApiException.Bad("Passphrase: a passphrase is required, because backups are encrypted");
-        if (passphrase.Length > BackupKey.LongestPassphrase)
-            throw ApiException.Bad($"Passphrase: longer than {BackupKey.LongestPassphrase} characters");
+        if (passphrase.Length > BackupKey.MaxPassphraseLength)
+            throw ApiException.Bad($"Passphrase: longer than {BackupKey.MaxPassphraseLength} characters");
         return passphrase;
     }
 
     /// <exception cref="ApiException">the passphrase is missing, too long, or too short for a new backup</exception>
-    public static string ForNew(string? passphrase) => Checked(passphrase).Length >= BackupKey.ShortestPassphrase
+    public static string ForNew(string? passphrase) => Checked(passphrase).Length >= BackupKey.MinPassphraseLength
         ? passphrase!
-        : throw ApiException.Bad($"Passphrase: shorter than {BackupKey.ShortestPassphrase} characters. A backup "
+        : throw ApiException.Bad($"Passphrase: shorter than {BackupKey.MinPassphraseLength} characters. A backup "
             + "contains the cluster's CA key and all credentials, and anyone who obtains the file can guess "
             + "passphrases offline without limit");
 }

@@ -64,10 +64,10 @@ internal sealed class ExplainEndpoints(ApiContext context)
     /// <summary>While tasks can reach their data, moving or resetting a volume solves nothing.</summary>
     private static void OmitVolumeAdvice(PlacementDecisionDto next)
     {
-        foreach (var node in next.Refusals.Where(one => one.Filter == "volumes").SelectMany(one => one.Shown))
+        foreach (var node in next.Refusals.Where(item => item.Filter == "volumes").SelectMany(item => item.Shown))
             node.Remedy = "nothing is needed: tasks run on the node that has their data";
         if (next.Reason is not null)
-            next.Reason = $"no suitable node ({string.Join("; ", next.Refusals.Select(one => one.Summary))})";
+            next.Reason = $"no suitable node ({string.Join("; ", next.Refusals.Select(item => item.Summary))})";
     }
 
     private static ServiceTask[] UnreadyTasks(StateSnapshot state, Service service) =>
@@ -108,8 +108,8 @@ internal sealed class ExplainEndpoints(ApiContext context)
         await Respond.JsonAsync(http, explanation, WireJson.Default.NodeExplanationDto);
     }
 
-    private static IReadOnlyList<ProblemDto>? ProblemsOf(ManagerContext manager, Func<Problem, bool> concerns) =>
-        ProblemView.Of(manager, concerns) is [_, ..] problems ? problems : null;
+    private static IReadOnlyList<ProblemDto>? ProblemsOf(ManagerContext manager, Func<Problem, bool> filter) =>
+        ProblemView.Of(manager, filter) is [_, ..] problems ? problems : null;
 
     private async Task PlanServiceAsync(HttpContext http)
     {

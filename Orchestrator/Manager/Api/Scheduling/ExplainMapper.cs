@@ -101,16 +101,16 @@ internal static class ExplainMapper
             NodeId = node.Node.Id.Value, Name = NameOf(node.Node), Tasks = node.Tasks,
         })],
         Next = Write(plan.Explanation),
-        PushedOut = Wire.ListOrNull(plan.PushedOut, made => new PushedOutDto
+        PushedOut = Wire.ListOrNull(plan.PushedOut, preempted => new PushedOutDto
         {
-            NodeId = made.Node.Id.Value, Name = NameOf(made.Node), Tasks = made.Tasks,
+            NodeId = preempted.Node.Id.Value, Name = NameOf(preempted.Node), Tasks = preempted.Tasks,
         }),
         Warnings = warnings,
     };
 
     private static PlacementDecisionDto Write(Explanation explanation) => new()
     {
-        Strategy = ApiWords.Of(explanation.Strategy),
+        Strategy = ApiEnums.Of(explanation.Strategy),
         SpreadOver = Wire.ListOrNull(explanation.SpreadOver, key => key),
         TaskUsage = explanation.TaskUsage is not { } used ? null : new()
         {

@@ -5,7 +5,6 @@ namespace Orchestrator.Manager.Api.Scheduling;
 
 internal static class RebalanceMapper
 {
-    /// <summary>The maximum number of skipped services in a response.</summary>
     private const int MaxSkipped = 100;
 
     private const int MaxHotNodes = 10;
@@ -16,7 +15,7 @@ internal static class RebalanceMapper
         LeftAlone =
         [
             .. plan.LeftAlone.Take(MaxSkipped).Select(
-                left => new LeftAloneDto { Service = left.Service.UniqueName!, Why = left.Why }),
+                skipped => new LeftAloneDto { Service = skipped.Service.UniqueName!, Why = skipped.Why }),
         ],
         UnderWay = plan.UnderWay,
         HotNodes = plan.HotNodes.IsEmpty ? null : [.. plan.HotNodes.Take(MaxHotNodes).Select(

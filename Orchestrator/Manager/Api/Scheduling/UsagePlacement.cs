@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.Scheduling;
 /// <summary>Validates the usage strategy's settings, and reads the snapshot for requests that need it.</summary>
 internal static class UsagePlacement
 {
-    /// <summary>Asks the leader only if one of the specs has the usage strategy.</summary>
+    /// <summary>Queries the leader only if one of the specs has the usage strategy.</summary>
     public static Task<UsageSnapshot> ReadAsync(
         ManagerContext manager, IEnumerable<ServiceSpec> specs, CancellationToken ct)
     {

@@ -30,15 +30,15 @@ internal sealed class FileVersionEndpoints(ApiContext context, FileKind kind)
     {
         var manager = context.RequireManager(http);
         var sent = await RequestBody.ReadAsync(http, WireJson.Default.TaskFileSpecDto);
-        await AnswerAsync(http, await FileVersionWrites.AddAsync(
+        await ReplyAsync(http, await FileVersionWrites.AddAsync(
             manager, kind, http.RouteText("id"), present => TaskFileMapper.ReadNext(kind, present, sent),
             http.Argument("deferred").Split(','), http.RequestAborted));
     }
 
-    private async Task RollBackAsync(HttpContext http) => await AnswerAsync(http, await FileVersionWrites.RollBackAsync(
+    private async Task RollBackAsync(HttpContext http) => await ReplyAsync(http, await FileVersionWrites.RollBackAsync(
         context.RequireManager(http), kind, http.RouteText("id"), http.Number("to", "version"), http.RequestAborted));
 
-    private static Task AnswerAsync(HttpContext http, (FileId Id, bool IsNew) newest) => Respond.JsonAsync(
+    private static Task ReplyAsync(HttpContext http, (FileId Id, bool IsNew) newest) => Respond.JsonAsync(
         http, newest.IsNew ? StatusCodes.Status201Created : StatusCodes.Status200OK,
         new TaskFileCreateResponseDto { Id = newest.Id.Value }, WireJson.Default.TaskFileCreateResponseDto);
 }

@@ -3,6 +3,7 @@ using Orchestrator.Control.Certificates;
 using Orchestrator.Control.Gateway;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
+using Orchestrator.Control.Store;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Certificates;
 using Orchestrator.Manager.Api.Common;
@@ -74,7 +75,7 @@ internal static class FileVersionWrites
                 throw ApiException.Bad(problem);
             var settings = DnsDomainWrites.Rotate(state, current, desired with { Id = id }, manager.Caller, now);
             newest = id;
-            return FileVersions.Succession(state, current, desired with { Id = id }, now)
+            return FileVersions.RotationChanges(state, current, desired with { Id = id }, now)
                 .Where(change => !deferred.Contains(ServiceNameOf(change))).Concat(settings);
         }, ct);
         return (newest, newest == id);

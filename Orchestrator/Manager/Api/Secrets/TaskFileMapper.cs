@@ -68,7 +68,7 @@ internal static class TaskFileMapper
     public static IReadOnlyList<FileVersionDto> WriteVersions(StateSnapshot state, TaskFile file)
     {
         var revisions = state.Revisions.Values.SelectMany(
-            revision => SpecReferences.FilesOf(revision.Spec).Select(one => one.Id).Distinct(),
+            revision => SpecReferences.FilesOf(revision.Spec).Select(used => used.Id).Distinct(),
             (revision, id) => (id, revision)).ToLookup(pair => pair.id, pair => pair.revision);
         return
         [
@@ -92,11 +92,11 @@ internal static class TaskFileMapper
     private static int RunningOf(StateSnapshot state, ServiceRevision revision) => state.TasksOf(revision.ServiceId)
         .Values.Count(task => task.Revision == revision.Number && task.Status.State == TaskState.Running);
 
-    /// <summary>A service that refers to the name always follows it.</summary>
+    /// <summary>A service that references the file by name always follows its newest version.</summary>
     private static FileUserDto User(Service service, TaskFile version)
     {
-        var references = SpecReferences.FilesOf(service.Spec).Where(one => one.Id == version.Id).ToList();
-        var isPinned = references.Count > 0 && references.TrueForAll(one => one.IsPinned);
+        var references = SpecReferences.FilesOf(service.Spec).Where(used => used.Id == version.Id).ToList();
+        var isPinned = references.Count > 0 && references.TrueForAll(used => used.IsPinned);
         return new() { Name = service.Spec.Name, Follow = isPinned ? false : null };
     }
 

@@ -57,7 +57,7 @@ internal static class TaskFileWrites
             : [Change.Update(file with { Labels = labels, Meta = file.Meta.Touched(now) })];
 
     /// <summary>Removes the file and all its earlier versions.</summary>
-    /// <param name="retains">the history of its stack keeps the versions that it needs</param>
+    /// <param name="retains">keeps the versions that the stack's history needs</param>
     public static Task RemoveAsync(
         ManagerContext manager, FileKind kind, string name, bool retains, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state =>

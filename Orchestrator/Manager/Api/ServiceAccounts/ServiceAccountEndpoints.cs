@@ -65,7 +65,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         await manager.UntilAcceptedAsync(state =>
         {
             var account = state.AccountsIn(Namespaces.ToStored(manager.Caller.Namespace))
-                .FirstOrDefault(one => one.Name == name || one.Id == name)
+                .FirstOrDefault(stored => stored.Name == name || stored.Id == name)
                 ?? throw ApiException.Missing($"service account {name} not found");
             RoleBindings.RequireHeld(manager.Caller, state, account.Bindings, $"service account {name} has it");
             return [Change.Delete(account)];
@@ -81,7 +81,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
             throw ApiException.Conflict($"service account {account.Name} already exists");
         if (others.Length >= MaxPerNamespace)
             throw ApiException.Conflict($"the limit of {MaxPerNamespace} service accounts per namespace is reached");
-        // Its authors were checked against the removed account, which may have had fewer permissions.
+        // That service's authors were authorized against the removed account, which may have had fewer permissions.
         if (ServicesByAccount(state, account.Namespace)[account.Name].FirstOrDefault() is { } service)
             throw ApiException.Conflict(
                 $"service {service} still uses a removed service account named {account.Name}: choose another name, "

@@ -20,10 +20,10 @@ internal static class ServiceAccountTokens
             || state.Task(claims.Task) is not { } task || HasEnded(state, task)
             || !state.All(StoredKinds.ServiceAccounts).TryGetValue(claims.AccountId, out var account))
             return null;
-        var space = Namespaces.FromStored(account.Namespace);
-        return new Principal($"service-account:{space}/{account.Name}", account.Bindings, claims.ExpiresAt)
+        var ns = Namespaces.FromStored(account.Namespace);
+        return new Principal($"service-account:{ns}/{account.Name}", account.Bindings, claims.ExpiresAt)
         {
-            Namespace = space,
+            Namespace = ns,
         };
     }
 

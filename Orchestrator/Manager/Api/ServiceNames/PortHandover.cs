@@ -52,7 +52,7 @@ internal static class PortHandover
 
     private static bool Publishes(ServiceNameSpec name, uint published, MappedPort port) =>
         name.Labels.GetValueOrDefault(RolloutLabels.Published, "").Split(',')
-            .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiWords.Of(port.Protocol)));
+            .Contains(RolloutLabels.PortEntry(published, (uint)port.Port, ApiEnums.Of(port.Protocol)));
 
     /// <summary>The port whose number the managers chose, unless another Service of the workload shares it.</summary>
     private static PortConfig? ChosenPort(

@@ -31,7 +31,7 @@ internal static class ServiceNameMapper
             Ports = Wire.List(spec.Ports, port => new MappedPort
             {
                 Name = port.Name ?? "",
-                Protocol = ApiWords.ProtocolOf(port.Protocol, "Ports"),
+                Protocol = ApiEnums.ProtocolOf(port.Protocol, "Ports"),
                 Port = (int)port.Port,
                 TargetPort = (int)port.TargetPort,
             }),
@@ -77,7 +77,7 @@ internal static class ServiceNameMapper
             .. spec.Ports.Select(port => new ServiceNamePortDto
             {
                 Name = Wire.OrNull(port.Name),
-                Protocol = ApiWords.Of(port.Protocol),
+                Protocol = ApiEnums.Of(port.Protocol),
                 Port = (uint)port.Port,
                 TargetPort = (uint)port.TargetPort,
             }),

@@ -4,17 +4,17 @@ using Orchestrator.Core.Access;
 
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Describes the dependent services that a write cuts off. Pure.</summary>
+/// <summary>Warns about services that lose a dependency through a write. Pure.</summary>
 internal static class CutoffWarnings
 {
-    private const int MaxNamed = 10;
+    private const int MaxListed = 10;
 
     public static IEnumerable<string> Of(Caller caller, IEnumerable<Cutoff> cutoffs) =>
         from cutoff in cutoffs
         group NameOf(caller, cutoff.Dependent) by (cutoff.Kind, cutoff.Target, cutoff.Reason) into same
         let names = same.Distinct().Order(StringComparer.Ordinal).ToList()
-        select string.Join(", ", names.Take(MaxNamed))
-            + (names.Count > MaxNamed ? $" and {names.Count - MaxNamed} more" : "")
+        select string.Join(", ", names.Take(MaxListed))
+            + (names.Count > MaxListed ? $" and {names.Count - MaxListed} more" : "")
             + $" {EffectOf(same.Key.Kind, same.Key.Target)}: {same.Key.Reason}";
 
     private static string EffectOf(ReferenceKind kind, string target) => kind switch
@@ -26,11 +26,11 @@ internal static class CutoffWarnings
 
     private static string NameOf(Caller caller, Service service)
     {
-        var space = Namespaces.FromStored(service.Namespace);
-        if (space == caller.Namespace)
+        var ns = Namespaces.FromStored(service.Namespace);
+        if (ns == caller.Namespace)
             return $"service {service.Spec.Name}";
-        return caller.Has(new Permission(Verb.Read, "service"), space)
-            ? $"service {space}/{service.Spec.Name}"
+        return caller.Has(new Permission(Verb.Read, "service"), ns)
+            ? $"service {ns}/{service.Spec.Name}"
             : "services of other namespaces";
     }
 }

@@ -21,7 +21,7 @@ internal static class FileDifferences
     /// <summary>Lists the files whose version changed, as <c>secret db_password: version 3</c>; or empty.</summary>
     public static string Versions(StateSnapshot state, ServiceSpec before, ServiceSpec after)
     {
-        var old = SpecReferences.FilesOf(before).Select(one => one.Id).ToHashSet();
+        var old = SpecReferences.FilesOf(before).Select(item => item.Id).ToHashSet();
         var known = ServiceFiles.Of(state, before).ToLookup(file => (file is Secret, file.Name));
         return string.Join(", ", ServiceFiles.Of(state, after).DistinctBy(file => file.Id)
             .Where(file => !old.Contains(file.Id) && known.Contains((file is Secret, file.Name)))
@@ -31,35 +31,35 @@ internal static class FileDifferences
     private static IEnumerable<SpecChangeDto> Between(
         StateSnapshot state, string kind, ImmutableArray<FileReference> before, ImmutableArray<FileReference> after)
     {
-        foreach (var place in before.Concat(after).Select(Place).Distinct())
+        foreach (var key in before.Concat(after).Select(KeyOf).Distinct())
         {
-            var old = before.FirstOrDefault(one => Place(one) == place);
-            var next = after.FirstOrDefault(one => Place(one) == place);
+            var old = before.FirstOrDefault(item => KeyOf(item) == key);
+            var next = after.FirstOrDefault(item => KeyOf(item) == key);
             if (old != next)
                 yield return new SpecChangeDto
                 {
                     Field = $"TaskTemplate.ContainerSpec.{(kind == "secret" ? "Secrets" : "Configs")}",
-                    Subject = $"{kind} {place.Name}",
+                    Subject = $"{kind} {key.Name}",
                     Before = old is null ? null : Text(state, old),
                     After = next is null ? null : Text(state, next),
                 };
         }
     }
 
-    private static (string Name, string Target) Place(FileReference one) => (one.Name, one.Target);
+    private static (string Name, string Target) KeyOf(FileReference item) => (item.Name, item.Target);
 
     /// <summary>Omits the target, mode and owner if they have their default values.</summary>
-    private static string Text(StateSnapshot state, FileReference one)
+    private static string Text(StateSnapshot state, FileReference item)
     {
-        var file = state.Secrets.GetValueOrDefault(one.Id.Value)
-            ?? (TaskFile?)state.Configs.GetValueOrDefault(one.Id.Value);
+        var file = state.Secrets.GetValueOrDefault(item.Id.Value)
+            ?? (TaskFile?)state.Configs.GetValueOrDefault(item.Id.Value);
         string[] details =
         [
             file is null ? "since removed" : Version(file),
-            one.IsPinned ? "pinned" : "",
-            one.Target == one.Name ? "" : $"at {one.Target}",
-            one.Mode == DefaultMode ? "" : $"mode 0{Convert.ToString(one.Mode, 8)}",
-            one.User is "" or "0" && one.Group is "" or "0" ? "" : $"owner {one.User}:{one.Group}",
+            item.IsPinned ? "pinned" : "",
+            item.Target == item.Name ? "" : $"at {item.Target}",
+            item.Mode == DefaultMode ? "" : $"mode 0{Convert.ToString(item.Mode, 8)}",
+            item.User is "" or "0" && item.Group is "" or "0" ? "" : $"owner {item.User}:{item.Group}",
         ];
         return string.Join(", ", details.Where(detail => detail.Length > 0));
     }

@@ -1,6 +1,6 @@
 namespace Orchestrator.Manager.Api.Services;
 
-/// <summary>Names for services that come without one.</summary>
+/// <summary>Generates names for services that are created without one.</summary>
 internal static class GeneratedNames
 {
     private static readonly string[] Adjectives =
@@ -21,7 +21,7 @@ internal static class GeneratedNames
         "shannon", "tesla", "turing", "volta", "watt", "weyl", "wiener", "wright",
     ];
 
-    /// <summary>A name out of the randomness of an id; the end of the id tells equal names apart.</summary>
+    /// <summary>Derives a name from a random id. The id's suffix distinguishes otherwise equal names.</summary>
     public static string Of(string id)
     {
         uint hash = 0;

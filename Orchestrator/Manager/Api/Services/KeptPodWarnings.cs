@@ -19,7 +19,7 @@ internal static class KeptPodWarnings
         var (name, flag) = (service.Spec.Name, Namespaces.Flag(service.Namespace));
         var restart = $"swarmnet service update --force {name}{flag}";
         if (WorkloadUpdates.IsOnDelete(service.Spec)
-            && kept.Exists(spec => !TemplateIdentity.RunAlike(spec, service.Spec)))
+            && kept.Exists(spec => !TemplateIdentity.AreEquivalent(spec, service.Spec)))
             yield return $"{name} has the update strategy OnDelete, so its pods keep their template until they are "
                 + $"deleted. Replace one with swarmnet delete pod NAME{flag}, or all with {restart}";
         if (!service.IngressPorts.IsEmpty && state.NetworksOf(service.Spec).Any(network => !network.Spec.Ipv6)

@@ -16,7 +16,7 @@ internal static class PodDifferences
         foreach (var member in after.PodContainers())
         {
             var old = before.PodContainer(member.Name);
-            foreach (var change in SpecDifferences.Between(state, Alone(old), Alone(member)))
+            foreach (var change in SpecDifferences.Between(state, AsSpec(old), AsSpec(member)))
             {
                 var field = change.Field.StartsWith("Labels.", StringComparison.Ordinal)
                     ? $"Options{change.Field["Labels".Length..]}"
@@ -37,7 +37,7 @@ internal static class PodDifferences
         ", ", template.Pod.Containers.Select(member => $"{member.Name} ({PodMapper.Word(member.Kind)})"));
 
     /// <param name="member">null for a container that is added, so that all its settings are listed</param>
-    private static ServiceSpec Alone(PodContainer? member) => new()
+    private static ServiceSpec AsSpec(PodContainer? member) => new()
     {
         Name = "",
         Labels = member?.Options ?? StringMap.Empty,

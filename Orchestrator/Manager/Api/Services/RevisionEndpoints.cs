@@ -37,8 +37,8 @@ internal sealed class RevisionEndpoints(ApiContext context)
         var state = context.RequireManager(http).State;
         var service = Lookups.Service(state, http.RouteText("id"));
         var revisions = RevisionMapper.Write(state, service);
-        if (http.Number("spec", "revision") is { } number && state.Revision(service.Id, number) is { } asked)
-            revisions.Single(one => one.Number == number).Spec = ServiceSpecMapper.Write(asked.Spec);
+        if (http.Number("spec", "revision") is { } number && state.Revision(service.Id, number) is { } found)
+            revisions.Single(dto => dto.Number == number).Spec = ServiceSpecMapper.Write(found.Spec);
         return Respond.JsonAsync(http, revisions, WireJson.Default.IReadOnlyListRevisionDto);
     }
 

@@ -124,7 +124,7 @@ internal sealed class ServiceEndpoints(ApiContext context)
     }
 
     /// <summary>Selects the request's registry credentials, or the stored ones if it has no header.</summary>
-    /// <param name="keepsPod">the client knows only the main image, so an empty header spares the others</param>
+    /// <param name="keepsPod">the client knows only the main image, so other images keep their credentials</param>
     private static Func<Service, string> RegistryAuth(HttpContext http, bool keepsPod)
     {
         if (RegistryHeader.Text(http) is { } header)

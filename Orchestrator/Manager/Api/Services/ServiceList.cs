@@ -14,11 +14,11 @@ internal static class ServiceList
             filters.AnyPrefix("id", service.Id.Value)
             && filters.AnyPrefix("name", service.Spec.Name)
             && filters.Labels("label", service.Spec.Labels)
-            && filters.Any("mode", mode => mode == Word(service.Spec.Mode.Kind))
+            && filters.Any("mode", mode => mode == ModeName(service.Spec.Mode.Kind))
             && filters.Any("runtime", runtime => runtime == "container"));
     }
 
-    private static string Word(ModeKind kind) => kind switch
+    private static string ModeName(ModeKind kind) => kind switch
     {
         ModeKind.Replicated => ModeNames.Replicated,
         ModeKind.Global => ModeNames.Global,

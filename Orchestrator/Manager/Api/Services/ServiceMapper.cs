@@ -105,7 +105,7 @@ internal static class ServiceMapper
         StartedAt = run.StartedAt,
         DueAt = run.DueAt,
         EndedAt = run.EndedAt,
-        Outcome = ApiWords.Of(run.Outcome),
+        Outcome = ApiEnums.Of(run.Outcome),
         Message = Wire.OrNull(run.Message),
     };
 

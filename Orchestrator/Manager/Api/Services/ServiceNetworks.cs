@@ -28,26 +28,26 @@ internal static class ServiceNetworks
         if (spec.Template.Networks.IsEmpty)
             return spec;
         ImmutableArray<NetworkAttachment> networks =
-            [.. spec.Template.Networks.Select(one => one with { Network = IdOf(state, one.Network) })];
-        if (networks.CountBy(one => one.Network).FirstOrDefault(count => count.Value > 1).Key is { } twice)
-            throw ApiException.Bad($"{Field}: network {NameOf(state, twice)} is specified twice");
-        if (networks.FirstOrDefault(one => NodeNetworks.Has(one.Network)) is { } own)
-            RequireAlone(own, networks, spec.Endpoint?.Ports ?? []);
+            [.. spec.Template.Networks.Select(item => item with { Network = IdOf(state, item.Network) })];
+        if (networks.CountBy(item => item.Network).FirstOrDefault(count => count.Value > 1).Key is { } duplicate)
+            throw ApiException.Bad($"{Field}: network {NameOf(state, duplicate)} is specified twice");
+        if (networks.FirstOrDefault(item => NodeNetworks.Has(item.Network)) is { } local)
+            RequireAlone(local, networks, spec.Endpoint?.Ports ?? []);
         return spec with { Template = spec.Template with { Networks = networks } };
     }
 
     private static string IdOf(StateSnapshot state, string target)
     {
-        if (PredefinedNetworks.NameOf(target) is { } own)
-            return own;
-        var network = OfCluster(state, target);
+        if (PredefinedNetworks.NameOf(target) is { } local)
+            return local;
+        var network = FindInCluster(state, target);
         return network.Spec.Ingress
             ? throw ApiException.Bad($"{Field}: Service cannot be explicitly attached to the ingress network "
                 + $"\"{network.Spec.Name}\": publish a port to attach its tasks automatically")
             : network.Id.Value;
     }
 
-    private static SwarmNetwork OfCluster(StateSnapshot state, string target)
+    private static SwarmNetwork FindInCluster(StateSnapshot state, string target)
     {
         try
         {
@@ -62,20 +62,20 @@ internal static class ServiceNetworks
 
     /// <summary>A task on a node-local network has no address that other nodes can reach.</summary>
     private static void RequireAlone(
-        NetworkAttachment own, ImmutableArray<NetworkAttachment> networks, ImmutableArray<PortConfig> ports)
+        NetworkAttachment local, ImmutableArray<NetworkAttachment> networks, ImmutableArray<PortConfig> ports)
     {
         if (networks.Length > 1)
-            throw ApiException.Bad($"{Field}: the network {own.Network} is node-local and cannot be combined with "
+            throw ApiException.Bad($"{Field}: the network {local.Network} is node-local and cannot be combined with "
                 + "other networks: remove either it or the other networks");
-        if (!own.Aliases.IsEmpty)
-            throw ApiException.Bad($"{Field}: aliases require a cluster network, and {own.Network} is node-local");
+        if (!local.Aliases.IsEmpty)
+            throw ApiException.Bad($"{Field}: aliases require a cluster network, and {local.Network} is node-local");
         if (ports.FirstOrDefault(port => port.Mode == PublishMode.Ingress) is { } port)
             throw ApiException.Bad($"EndpointSpec.Ports: port {port.Target} cannot be published through the routing "
-                + $"mesh (mode=ingress) for a task on the network {own.Network}, where other nodes cannot reach "
+                + $"mesh (mode=ingress) for a task on the network {local.Network}, where other nodes cannot reach "
                 + "the task: "
-                + (own.Network == NodeNetworks.None ? "use another network"
+                + (local.Network == NodeNetworks.None ? "use another network"
                     : "publish with mode=host, or omit the network"), ErrorCodes.IngressUnavailable);
-        if (own.Network == NodeNetworks.None && !ports.IsEmpty)
+        if (local.Network == NodeNetworks.None && !ports.IsEmpty)
             throw ApiException.Bad("EndpointSpec.Ports: a task on the network none is unreachable: remove either the "
                 + "ports or the network");
     }

@@ -23,7 +23,7 @@ internal static class ServiceRemoval
                     $"{VolumeHolds.TextOf(copy)}, and removing service {service.Spec.Name} could leave partial data: "
                     + "wait, or cancel the restore with swarmnet volume backup --cancel "
                     + EngineNames.Arguments(copy.Name), ErrorCodes.InUse);
-        var names = new InUse(state).ServicesOf(service).Where(user => !MayGoTogether(service, name, user))
+        var names = new InUse(state).ServicesOf(service).Where(user => !IsStackRemoval(service, name, user))
             .Select(user => user.Namespace == service.Namespace ? user.Spec.Name : "services of other namespaces")
             .Distinct().Order(StringComparer.Ordinal).ToArray();
         if (names.Length > 0)
@@ -33,15 +33,15 @@ internal static class ServiceRemoval
         return RemovalOrder.Begin(state, service, now);
     }
 
-    /// <summary>The dependents that the removal cuts off.</summary>
+    /// <summary>The dependent services that the removal breaks.</summary>
     public static IEnumerable<Cutoff> CutoffsOf(StateSnapshot state, string name)
     {
         var service = Lookups.Service(state, name);
-        return Cutoffs.Of(state, [Change.Delete(service)]).Where(one => !MayGoTogether(service, name, one.Dependent));
+        return Cutoffs.Of(state, [Change.Delete(service)]).Where(one => !IsStackRemoval(service, name, one.Dependent));
     }
 
     /// <summary>Every client removes a stack's services by their full ids, in alphabetical order.</summary>
-    private static bool MayGoTogether(Service service, string name, Service other) =>
+    private static bool IsStackRemoval(Service service, string name, Service other) =>
         name == service.Key && StackOf(service) is { } stack
         && other.Namespace == service.Namespace && StackOf(other) == stack;
 

@@ -54,20 +54,20 @@ internal static class ServiceWrites
             Namespace = manager.Namespace, HasAutomaticOrder = manager.State.Level >= Formats.DataSafety,
         };
         SpecValidator.Check(spec);
-        spec = GeneratedTags.Pin(manager.State, JobSchedule.WithMeaning(spec, stored: null), stored: null);
+        spec = GeneratedTags.Pin(manager.State, JobSchedule.WithCronSemantics(spec, stored: null), stored: null);
         RequireLevel(manager, spec);
         var meta = ObjectMeta.New(manager.Time.GetUtcNow());
         return new Service { Id = id, Meta = meta, Spec = spec, RegistryAuth = registryAuth };
     }
 
-    private static ImmutableArray<Change> Creation(StateSnapshot state, Service asked)
+    private static ImmutableArray<Change> Creation(StateSnapshot state, Service given)
     {
-        if (state.ServiceNamed(asked.Spec.Name) is not null)
+        if (state.ServiceNamed(given.Spec.Name) is not null)
             throw ApiException.Conflict(
-                $"name conflicts with an existing object: service {asked.Spec.Name} already exists");
-        DependencyValidator.CheckCycles(asked, state);
-        return Revisions.First(state, Connected(state, asked, asked.Meta.CreatedAt, out var more))
-            .AddRange(PathBinder.Inherit(state, asked.Spec, asked.Meta.CreatedAt)).AddRange(more);
+                $"name conflicts with an existing object: service {given.Spec.Name} already exists");
+        DependencyValidator.CheckCycles(given, state);
+        return Revisions.First(state, Allocate(state, given, given.Meta.CreatedAt, out var more))
+            .AddRange(PathBinder.Inherit(state, given.Spec, given.Meta.CreatedAt)).AddRange(more);
     }
 
     /// <summary>Rejects features that an older manager in the cluster does not support.</summary>
@@ -95,7 +95,7 @@ internal static class ServiceWrites
 
     /// <summary>Resolves the service's networks, and allocates its addresses and published ports.</summary>
     /// <param name="more">changes to append to the transaction</param>
-    private static Service Connected(
+    private static Service Allocate(
         StateSnapshot state, Service service, DateTimeOffset now, out ImmutableArray<Change> more)
     {
         RequireOwnVolumes(service);
@@ -133,7 +133,7 @@ internal static class ServiceWrites
     {
         var stored = Lookups.Service(manager.State, target.Name).Spec;
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, stored);
-        RequireLevel(manager, JobSchedule.WithMeaning(spec, stored));
+        RequireLevel(manager, JobSchedule.WithCronSemantics(spec, stored));
         return ReplaceAsync(manager, target, (state, old) => Changed(state, old, spec, isDeployment) with
         {
             RegistryAuth = authOf(old),
@@ -143,7 +143,7 @@ internal static class ServiceWrites
     /// <summary>An automated update, such as from a deploy webhook.</summary>
     /// <param name="change">returns null to skip the update because the service has changed meanwhile</param>
     /// <param name="madeBy">the author recorded in the revision history</param>
-    /// <returns>null if it was not changed</returns>
+    /// <returns>null if the update was skipped</returns>
     public static async Task<IReadOnlyList<string>?> ChangeAsync(
         ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string madeBy,
         CancellationToken ct)
@@ -159,9 +159,9 @@ internal static class ServiceWrites
             var changes = UpdateChanges(
                     state, old, old with { Spec = changed }, UpdateState.Updating, Revisions.InProgress,
                     manager.Time.GetUtcNow())
-                .Select(made => made.Value is ServiceRevision revision
-                    ? made with { Value = revision with { MadeBy = madeBy } }
-                    : made);
+                .Select(entry => entry.Value is ServiceRevision revision
+                    ? entry with { Value = revision with { MadeBy = madeBy } }
+                    : entry);
             return OneShots.Protect(state, old, [.. changes]);
         }, ct);
         return changed is null ? null : warnings;
@@ -173,7 +173,7 @@ internal static class ServiceWrites
         ManagerContext manager, Service old, ServiceSpec spec, bool isDeployment = false)
     {
         SpecValidator.Check(spec with { Name = spec.Name.Length == 0 ? "kept" : spec.Name }, old.Spec);
-        RequireLevel(manager, JobSchedule.WithMeaning(spec, old.Spec));
+        RequireLevel(manager, JobSchedule.WithCronSemantics(spec, old.Spec));
         spec = new StackReferences(manager, old.Spec).Resolve(spec);
         var state = manager.State;
         var changes = UpdateChanges(
@@ -187,14 +187,14 @@ internal static class ServiceWrites
 
     /// <summary>Rolls back to <see cref="Revisions.Previous"/>. A second rollback undoes the first.</summary>
     /// <param name="number">a specific revision instead of the previous one</param>
-    /// <returns>also the warnings about dangerous settings that the rollback brings back</returns>
+    /// <returns>warnings, including those about dangerous settings that the rollback restores</returns>
     public static async Task<IReadOnlyList<string>> RollBackAsync(
         ManagerContext manager, ServiceVersion target, ulong? number, CancellationToken ct)
     {
         string[] hazards = [];
         var warnings = await ReplaceAsync(manager, target, (state, old) =>
         {
-            var before = number is { } asked ? StoredRevision(state, old, asked).Spec : Revisions.Previous(state, old)
+            var before = number is { } given ? StoredRevision(state, old, given).Spec : Revisions.Previous(state, old)
                 ?? throw ApiException.Bad($"service {old.Id} does not have a previous spec");
             hazards = [.. ExposureWarnings.Of(before, state), .. TwoWriterWarnings.Of(before)];
             return old with { Spec = before, RegistryAuth = Revisions.AuthFor(before, old) };
@@ -270,7 +270,7 @@ internal static class ServiceWrites
         if (spec.Mode.Kind != old.Spec.Mode.Kind)
             throw ApiException.NotImplemented("service mode change is not allowed");
         spec = GeneratedTags.Pin(state, isDeployment ? MaintenancePages.KeepManual(old, spec) : spec, old.Spec);
-        spec = DefaultOrder.Inherit(JobSchedule.WithMeaning(spec, old.Spec), old.Spec);
+        spec = DefaultOrder.Inherit(JobSchedule.WithCronSemantics(spec, old.Spec), old.Spec);
         return old with { Spec = spec with { Name = name, Namespace = old.Namespace } };
     }
 
@@ -282,7 +282,7 @@ internal static class ServiceWrites
             throw ApiException.Conflict($"run {run.Number} of {old.Spec.Name} is still in progress, and the label "
                 + $"{ServiceOptions.ScheduleOverlap.Label} forbids overlapping runs: wait for the run to finish");
         DependencyValidator.CheckCycles(next, state);
-        return Revisions.Next(state, old, Connected(state, next, now, out var more), begins, message, now, isDeployment)
+        return Revisions.Next(state, old, Allocate(state, next, now, out var more), begins, message, now, isDeployment)
             .Concat(more);
     }
 
@@ -305,7 +305,7 @@ internal static class ServiceWrites
                 throw ApiException.OutOfSequence();
             var next = change(state, old);
             var changes = UpdateChanges(state, old, next, begins, message, manager.Time.GetUtcNow(), isDeployment);
-            // A deployment protects all one-shots itself, and a forced update is the way to stop one.
+            // Protects a running one-shot task. A deployment does that itself, and a forced update may stop the task.
             var sparesRun = !manager.IsDryRun && next.Spec.Template.ForceUpdate == old.Spec.Template.ForceUpdate
                 && OneShots.IsMigration(state, old);
             return sparesRun ? OneShots.Protect(state, old, [.. changes]) : changes;

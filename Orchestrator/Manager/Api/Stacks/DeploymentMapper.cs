@@ -13,7 +13,7 @@ namespace Orchestrator.Manager.Api.Stacks;
 /// <remarks>Each state is the view of the stack's namespace.</remarks>
 internal static class DeploymentMapper
 {
-    /// <param name="revision">with a deployment</param>
+    /// <param name="revision">must have a deployment</param>
     public static DeploymentStatusDto Write(ReconcileContext context, StackRevision revision)
     {
         var deployment = revision.Deployment!;
@@ -32,18 +32,20 @@ internal static class DeploymentMapper
         };
     }
 
-    /// <summary>A service that the last success lacks keeps its image, unless its deployment has failed.</summary>
+    /// <summary>
+    /// The images of the last successful revision, plus those of newer services unless the newest revision failed.
+    /// </summary>
     public static IReadOnlyList<DeployedImageDto> ImagesOf(StateSnapshot state, string stack)
     {
         var history = new StackRevisions(state, stack);
         var last = history.LastSucceeded;
-        var present = last is not null && history.HasFailed(history.Newest!)
+        var deployed = last is not null && history.HasFailed(history.Newest!)
             ? []
             : history.Record(new() { Stack = stack }).Services;
         var built = history.All.SelectMany(revision => revision.BuiltImages).ToHashSet(StringComparer.Ordinal);
         return
         [
-            .. from service in (last?.Services ?? []).UnionBy(present, one => one.Spec.Name)
+            .. from service in (last?.Services ?? []).UnionBy(deployed, item => item.Spec.Name)
                let image = DeployedImages.Of(service)
                let current = state.ServiceNamed(service.Spec.Name)?.Spec.Template.Container.Image
                select new DeployedImageDto
@@ -67,7 +69,7 @@ internal static class DeploymentMapper
 
     private static string Describe(StateSnapshot state, string stack, ulong number)
     {
-        var successor = new StackRevisions(state, stack).All.FirstOrDefault(one => one.Number == number);
+        var successor = new StackRevisions(state, stack).All.FirstOrDefault(item => item.Number == number);
         var kind = successor switch
         {
             { IsExternal: true } => "a change by another command",

@@ -24,7 +24,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
         switch (kind)
         {
             case StackChangeDto.Service:
-                var service = Find(revision.Services, one => one.Spec.Name == name);
+                var service = Find(revision.Services, item => item.Spec.Name == name);
                 await ParkSwappedDomainsAsync(service.Spec, ct);
                 return await ServiceWrites.RestoreAsync(manager, state =>
                 {
@@ -32,20 +32,20 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
                     return new RollbackTarget(state, revision).Resolve(service.Spec);
                 }, service.RegistryAuth, ct);
             case StackChangeDto.ServiceName:
-                var serviceName = Find(revision.ServiceNames, one => one.Name == name);
+                var serviceName = Find(revision.ServiceNames, item => item.Name == name);
                 return await manager.UntilAcceptedAsync(state => RestoreName(state, serviceName), ct);
             case StackChangeDto.Secret or StackChangeDto.Config:
-                var file = Find(revision.Files, one => one.Name == name && RollbackTarget.KindOf(one) == kind);
+                var file = Find(revision.Files, item => item.Name == name && RollbackTarget.KindOf(item) == kind);
                 await RestoreFileAsync(file, ct);
                 return [];
             case StackChangeDto.Network:
                 RequireToWrite(kind, name, present: null);
-                var network = Find(revision.Networks, one => one.Spec.Name == name);
+                var network = Find(revision.Networks, item => item.Spec.Name == name);
                 await NetworkWrites.CreateAsync(manager, network.Spec, ct);
                 return [];
             case StackChangeDto.BackupPolicy:
                 manager.Require(new(Verb.Update, BackupEndpoints.Kind), $"it is needed to restore {kind} {name}");
-                var recorded = Find(revision.BackupPolicies, one => one.Volume == name);
+                var recorded = Find(revision.BackupPolicies, item => item.Volume == name);
                 var dto = BackupMapper.Write(
                     new RollbackTarget(manager.State, revision).Resolve(recorded), revision.Stack);
                 return await manager.UntilAcceptedAsync(
@@ -59,7 +59,7 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             ?? throw ApiException.Missing($"revision {revision.Number} has no {kind} {name}");
     }
 
-    /// <summary>Frees the routes that the spec needs from services that in turn wait for its routes.</summary>
+    /// <summary>Breaks a swap: moves the routes that the spec needs off services that wait for its routes.</summary>
     private async Task ParkSwappedDomainsAsync(ServiceSpec spec, CancellationToken ct)
     {
         var state = manager.State;
@@ -69,8 +69,8 @@ internal sealed class RestoreWrites(ManagerContext manager, StackRevision revisi
             .DistinctBy(owner => owner.Id).ToList();
         if (owners.Count == 0)
             return;
-        var parked = DomainSwaps.Park([.. revision.Services.Select(one => new DomainSwaps.Update(
-            one.Spec.Name, state.ServiceNamed(one.Spec.Name)?.Spec.Labels, one.Spec.Labels))]);
+        var parked = DomainSwaps.Park([.. revision.Services.Select(item => new DomainSwaps.Update(
+            item.Spec.Name, state.ServiceNamed(item.Spec.Name)?.Spec.Labels, item.Spec.Labels))]);
         foreach (var owner in owners)
         {
             if (!parked.TryGetValue(owner.Spec.Name, out var domains))

@@ -10,7 +10,9 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>The objects of a revision, with the ids that their networks and files have now. Pure.</summary>
+/// <summary>
+/// Resolves a revision's objects to the current ids of their networks and files. A hook is a Helm hook job. Pure.
+/// </summary>
 /// <param name="state">the view of the stack's namespace</param>
 internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision)
 {
@@ -27,8 +29,9 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
     public static bool IsHook(ServiceSpec spec) => spec.Labels.ContainsKey(WorkloadLabels.Hook);
 
     /// <summary>
-    /// Compose's form of a hook. An earlier migration often fails on a newer schema, or reverts it. That of a failed
-    /// revision may never have run. The earlier one also replaces a migration that would otherwise still start.
+    /// A job that other services wait for: Compose's form of a hook. It is skipped, because an earlier migration often
+    /// fails on a newer schema, or reverts it. It does run if its revision failed, as it may never have run, or if it
+    /// replaces a migration that would otherwise still start.
     /// </summary>
     public bool IsOneShot(ServiceSpec recorded) => !revision.HasFailed && !MayBeHook(recorded)
         && !ServiceOptions.Schedule.IsSet(recorded) && IsAwaited(recorded.Name) && !WouldStart(recorded);
@@ -46,10 +49,10 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
             && !ServiceOptions.Schedule.IsSet(recorded);
     }
 
-    /// <summary>The version that has the file's name now.</summary>
+    /// <summary>The file's current version, by name.</summary>
     public TaskFile? Present(RecordedFile file) => Named(file.Name, file.IsSecret);
 
-    /// <returns>null if a user has removed it</returns>
+    /// <returns>the recorded version; null if a user has removed it</returns>
     public TaskFile? Content(RecordedFile file) =>
         FileVersions.Find(state, file.Id) ?? StackRetention.Pruned(state, revision.Stack, file.Id)?.File;
 
@@ -120,7 +123,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
         return state.NetworkNamed(recorded.Spec.Name)?.Key ?? recorded.Spec.Name;
     }
 
-    /// <summary>A reference follows its name, unless the service was on another version than the stack.</summary>
+    /// <summary>Uses the name's current version, unless the service used another version than the stack.</summary>
     private FileId File(FileReference reference, bool isSecret)
     {
         var own = revision.Files.FirstOrDefault(file => file.Name == reference.Name && file.IsSecret == isSecret);
@@ -132,7 +135,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
 
     private TaskFile? Named(string name, bool isSecret) => isSecret ? state.SecretNamed(name) : state.ConfigNamed(name);
 
-    /// <summary>With the present credentials of the same repository, since earlier ones may be revoked.</summary>
+    /// <summary>Keeps the current credentials of the same repository, since earlier ones may be revoked.</summary>
     public RecordedBackupPolicy Resolve(RecordedBackupPolicy policy)
     {
         var present = state.All(StoredKinds.BackupPolicies)

@@ -12,7 +12,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Stacks;
 
-/// <summary>What managers know about a stack's past. It has the permissions of services.</summary>
+/// <summary>Serves a stack's history, deployments and rollbacks, under the permissions for services.</summary>
 internal sealed class StackEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/stacks/{id}";
@@ -44,12 +44,12 @@ internal sealed class StackEndpoints(ApiContext context)
     {
         var (manager, stack) = Target(http);
         var number = http.Number("revision", "revision") ?? throw ApiException.Bad("revision: a number is required");
-        var known = ContextOf(manager, manager.State);
-        var revision = new StackRevisions(known.State, stack).All
-            .FirstOrDefault(one => one.Number == number && one.Deployment is not null)
+        var reconcile = ContextOf(manager, manager.State);
+        var revision = new StackRevisions(reconcile.State, stack).All
+            .FirstOrDefault(item => item.Number == number && item.Deployment is not null)
             ?? throw ApiException.Missing($"stack {stack} has no deployment {number}");
         return Respond.JsonAsync(
-            http, DeploymentMapper.Write(known, revision), DeploymentJson.Wire.DeploymentStatusDto);
+            http, DeploymentMapper.Write(reconcile, revision), DeploymentJson.Wire.DeploymentStatusDto);
     }
 
     private Task ListImagesAsync(HttpContext http)

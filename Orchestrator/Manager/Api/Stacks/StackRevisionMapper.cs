@@ -40,20 +40,20 @@ internal static class StackRevisionMapper
     {
         return
         [
-            .. Compare(StackChangeDto.Service, one => one.Services.Select(service => service.Spec), spec => spec.Name,
+            .. Compare(StackChangeDto.Service, item => item.Services.Select(service => service.Spec), spec => spec.Name,
                 (old, next) => OfService(state, old, next)),
-            .. Compare(StackChangeDto.ServiceName, one => one.ServiceNames, name => name.Name,
+            .. Compare(StackChangeDto.ServiceName, item => item.ServiceNames, name => name.Name,
                 (old, next) => old is not null && Canonical.Same(old, next) ? null : []),
-            .. Compare(StackChangeDto.Secret, one => Files(one, isSecret: true), file => file.Name, OfFile),
-            .. Compare(StackChangeDto.Config, one => Files(one, isSecret: false), file => file.Name, OfFile),
-            .. Compare(StackChangeDto.BackupPolicy, one => one.BackupPolicies, policy => policy.Volume,
+            .. Compare(StackChangeDto.Secret, item => Files(item, isSecret: true), file => file.Name, OfFile),
+            .. Compare(StackChangeDto.Config, item => Files(item, isSecret: false), file => file.Name, OfFile),
+            .. Compare(StackChangeDto.BackupPolicy, item => item.BackupPolicies, policy => policy.Volume,
                 (old, next) => old is not null && Canonical.Same(old, next) ? null : []),
         ];
 
         IEnumerable<RecordedFile> Files(StackRevision revision, bool isSecret) =>
             StackRetention.FilesOf(state, revision).Where(file => file.IsSecret == isSecret);
 
-        // The fields of an unchanged object are null.
+        // fieldsOf returns null for an unchanged object.
         IEnumerable<StackChangeDto> Compare<T>(
             string kind, Func<StackRevision, IEnumerable<T>> objects, Func<T, string> nameOf,
             Func<T?, T, IReadOnlyList<SpecChangeDto>?> fieldsOf) where T : class
@@ -76,7 +76,7 @@ internal static class StackRevisionMapper
             return [new() { Field = "TaskTemplate.ContainerSpec.Image", After = next.Template.Container.Image }];
         return StackObjects.AreSame(old, next)
             ? null
-            : [.. SpecDifferences.Between(state, old, next).Where(one => one.Field != $"Labels.{StackLabels.Image}")];
+            : [.. SpecDifferences.Between(state, old, next).Where(item => item.Field != $"Labels.{StackLabels.Image}")];
     }
 
     private static IReadOnlyList<SpecChangeDto>? OfFile(RecordedFile? old, RecordedFile next)

@@ -10,7 +10,7 @@ namespace Orchestrator.Manager.Api.TaskAccess;
 /// <summary>Creates the job of one <c>exec --new</c>, and removes it at the end of the session.</summary>
 internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPlan plan) : IAsyncDisposable
 {
-    /// <summary>For a node that takes the task, and for the last task of a crashing service to end.</summary>
+    /// <summary>How long to wait for placement, and for the last task of a crashing service to end.</summary>
     private static readonly TimeSpan PlacementTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>Includes the pull of the image.</summary>
@@ -41,7 +41,7 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
     }
 
     /// <returns>the running task</returns>
-    /// <exception cref="ApiException">it is refused, or does not start</exception>
+    /// <exception cref="ApiException">the job is refused, or its task does not start</exception>
     public async Task<ServiceTask> StartAsync(CancellationToken ct)
     {
         manager.OneOffs.Open(plan.Spec.Name);
@@ -57,14 +57,14 @@ internal sealed class OneOffJob(ManagerContext manager, Service source, OneOffPl
             throw ApiException.Conflict($"the new task did not start: {reason ?? "it was removed"}");
         }
         // The leader may have released a task before it saw the job.
-        if (plan.IsExclusive && !await manager.WaitUntilAsync(IsAlone, PlacementTimeout, ct))
+        if (plan.IsExclusive && !await manager.WaitUntilAsync(IsOnlyWriter, PlacementTimeout, ct))
             throw ApiException.Conflict("another task has started on the same data: repeat the command");
         return task;
 
-        ServiceTask? TaskOf(StateSnapshot state) => state.TasksOf(id).Values.MinBy(one => one.Meta.CreatedAt);
+        ServiceTask? TaskOf(StateSnapshot state) => state.TasksOf(id).Values.MinBy(item => item.Meta.CreatedAt);
     }
 
     public async ValueTask DisposeAsync() => await manager.OneOffs.CloseAsync(manager, plan.Spec.Name);
 
-    private bool IsAlone(StateSnapshot state) => !plan.OtherWriters(state).Any();
+    private bool IsOnlyWriter(StateSnapshot state) => !plan.OtherWriters(state).Any();
 }

@@ -5,7 +5,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Api.TaskAccess;
 
 /// <summary>
-/// The sessions of <c>exec --new</c> on this manager. Removes the jobs that have lost theirs, as in a daemon's crash.
+/// Tracks this manager's <c>exec --new</c> sessions, and removes jobs that have none, as after a daemon crash.
 /// </summary>
 public sealed class OneOffSessions
 {
@@ -27,7 +27,7 @@ public sealed class OneOffSessions
 
     internal void Open(string job) => _open[job] = true;
 
-    /// <summary>If the removal fails, a sweep repeats it.</summary>
+    /// <summary>If the removal fails, the next sweep retries it.</summary>
     internal async Task CloseAsync(ManagerContext manager, string job)
     {
         _open.TryRemove(job, out _);
@@ -46,11 +46,11 @@ public sealed class OneOffSessions
     private static async Task TryRemoveAsync(IProposer proposer, Service job, TimeProvider time, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(Interval, time);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
             var removal = Transaction.Of([Change.Delete(job)]) with { At = time.GetUtcNow() };
-            await proposer.ProposeAsync(removal, life.Token);
+            await proposer.ProposeAsync(removal, lifetime.Token);
         }
         catch (Exception e) when (e is ProposalException or OperationCanceledException)
         {

@@ -67,7 +67,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         }
         using var socket = await AcceptAsync(http, task.Key);
         await new TaskSocket(socket, manager).ServeAsync(
-            json => Task.FromResult((task.NodeId!.Value, In(member, read(task.Id, json)))), http.RequestAborted);
+            json => Task.FromResult((task.NodeId!.Value, Select(member, read(task.Id, json)))), http.RequestAborted);
     }
 
     private async Task ServeInNewTaskAsync(HttpContext http)
@@ -113,13 +113,13 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
         {
             SubProtocol = TaskAccessJson.Protocol,
             KeepAliveInterval = PingInterval,
-            // Other clients are local, so their loss is noticed anyway, and one that is suspended keeps its command.
+            // Other clients are local: their loss is noticed anyway, and a suspended one keeps its command.
             KeepAliveTimeout = HasCredential(http) ? PingInterval * 2 : Timeout.InfiniteTimeSpan,
         });
     }
 
-    /// <summary>A forwarded port needs no container: they share the task's network.</summary>
-    private static StreamRequest In(string container, StreamRequest request) => request switch
+    /// <summary>A forwarded port needs no container, because all containers share the task's network.</summary>
+    private static StreamRequest Select(string container, StreamRequest request) => request switch
     {
         ExecStreamRequest exec => exec with { Container = container },
         CopyStreamRequest copy => copy with { Container = container },

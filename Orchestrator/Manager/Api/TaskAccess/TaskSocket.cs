@@ -14,7 +14,7 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
     private const int MaxRequestBytes = 256 * 1024;
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>For the client's request, and for one side to close after the other.</summary>
+    /// <summary>The timeout for the client's request, and for one side to close after the other.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(15);
 
     /// <summary>Converts the client's first message to a request for a node.</summary>
@@ -35,13 +35,13 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
         }
         catch (Exception e) when (IsLoss(e))
         {
-            // Clients take a WebSocket that ends without a last frame for a failure.
+            // Clients treat a WebSocket that ends without a final frame as a failure.
         }
     }
 
     private static bool IsLoss(Exception e) => e is WebSocketException or IOException or OperationCanceledException;
 
-    /// <returns>null after the client was sent the reason</returns>
+    /// <returns>null on failure, after the error was sent to the client</returns>
     private async Task<NodeStream?> OpenAsync(RequestReader read, CancellationToken aborted)
     {
         TaskFrame error;
@@ -74,26 +74,26 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
         var request = new ArrayBufferWriter<byte>();
         while (true)
         {
-            var piece = await socket.ReceiveAsync(request.GetMemory(1024), timeout.Token);
-            request.Advance(piece.Count);
+            var received = await socket.ReceiveAsync(request.GetMemory(1024), timeout.Token);
+            request.Advance(received.Count);
             if (request.WrittenCount > MaxRequestBytes)
                 throw ApiException.Bad($"the request is larger than {MaxRequestBytes / 1024} KiB");
-            if (piece.EndOfMessage)
+            if (received.EndOfMessage)
                 return request.WrittenMemory;
         }
     }
 
     private async Task RelayAsync(NodeStream stream)
     {
-        using var life = new CancellationTokenSource(Timeout.InfiniteTimeSpan, manager.Time);
-        Task[] directions = [SendToNodeAsync(stream, life.Token), SendToClientAsync(stream, life.Token)];
+        using var lifetime = new CancellationTokenSource(Timeout.InfiniteTimeSpan, manager.Time);
+        Task[] directions = [SendToNodeAsync(stream, lifetime.Token), SendToClientAsync(stream, lifetime.Token)];
         var first = await Task.WhenAny(directions);
-        life.CancelAfter(first.IsCompletedSuccessfully ? Limit : TimeSpan.Zero);
+        lifetime.CancelAfter(first.IsCompletedSuccessfully ? Limit : TimeSpan.Zero);
         await Task.WhenAll(directions);
-        await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, life.Token);
+        await socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, lifetime.Token);
     }
 
-    /// <summary>However the client leaves, the node gets a normal end, so that its connection can be reused.</summary>
+    /// <summary>Always ends the node's stream normally when the client leaves, so the connection is reusable.</summary>
     private async Task SendToNodeAsync(NodeStream stream, CancellationToken ct)
     {
         var buffer = new byte[BufferBytes];
@@ -110,11 +110,11 @@ internal sealed class TaskSocket(WebSocket socket, ManagerContext manager)
         {
             for (var count = 0; ;)
             {
-                var piece = await socket.ReceiveAsync(buffer[count..], ct);
-                count += piece.Count;
-                if (piece.MessageType == WebSocketMessageType.Close)
+                var received = await socket.ReceiveAsync(buffer[count..], ct);
+                count += received.Count;
+                if (received.MessageType == WebSocketMessageType.Close)
                     return null;
-                if (piece.EndOfMessage || count == buffer.Length)
+                if (received.EndOfMessage || count == buffer.Length)
                     return count;
             }
         }

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
-/// <summary>Selects the running task that a user means.</summary>
+/// <summary>Resolves a user's reference to a running task.</summary>
 internal static class TaskTargets
 {
     private const string OrdinalSuffix = "-{{.Task.Ordinal}}";
@@ -29,7 +29,7 @@ internal static class TaskTargets
         ?? throw NotRunning(state, text);
 
     /// <summary>For <c>exec --new</c>, which needs no running task.</summary>
-    /// <returns>with the newest placed task of the lowest slot that the text selects, if there is one</returns>
+    /// <returns>the service, and the newest placed task of the lowest selected slot, if there is one</returns>
     public static (Service Service, ServiceTask? Model) FindService(StateSnapshot state, string text)
     {
         var tasks = Candidates(state, text).ToList();

@@ -12,7 +12,7 @@ internal static class ContainerChoice
     public static string MainName(StateSnapshot state, ServiceTask task) =>
         PodOptions.MainName.Of(state.Service(task.ServiceId)?.Spec ?? state.SpecOf(task));
 
-    /// <summary>The name is that of an init container or sidecar of the task.</summary>
+    /// <summary>Whether the name belongs to an init container or sidecar of the task.</summary>
     public static bool IsMember(StateSnapshot state, ServiceTask task, string name) =>
         state.SpecOf(task).Template.PodContainers().Any(member => member.Name == name);
 
@@ -27,7 +27,7 @@ internal static class ContainerChoice
             ? $"node {node.Hostname} cannot select a container: upgrade swarmnet on it"
             : null;
 
-    /// <param name="services">also those of their containers that no task has yet</param>
+    /// <param name="services">their containers also count, even if no task has them yet</param>
     /// <exception cref="ApiException">no container has the name</exception>
     public static void Require(
         StateSnapshot state, IEnumerable<ServiceTask> tasks, IEnumerable<Service> services, string name)

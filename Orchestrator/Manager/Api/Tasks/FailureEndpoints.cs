@@ -12,7 +12,7 @@ using Orchestrator.Manager.Api.Logs;
 
 namespace Orchestrator.Manager.Api.Tasks;
 
-/// <summary>Why tasks fail. The output has its own route: it needs another permission, and a node's response.</summary>
+/// <summary>Reports task failures. The output has its own route: it needs another permission and the node.</summary>
 internal sealed class FailureEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)

@@ -86,7 +86,7 @@ internal sealed class TaskMapper(StateSnapshot state)
     /// <summary>Why the task is waiting, has failed, or is about to be stopped; empty if there is no problem.</summary>
     public string Problem(ServiceTask task) => OtherProblem(task) ?? CrashLoop(task);
 
-    /// <summary>The task's <see cref="Problem"/> is that its slot keeps failing.</summary>
+    /// <summary>Whether the task's <see cref="Problem"/> is a crash loop.</summary>
     public bool IsInCrashLoop(ServiceTask task) => CrashLoop(task).Length > 0 && OtherProblem(task) is null;
 
     private string? OtherProblem(ServiceTask task)

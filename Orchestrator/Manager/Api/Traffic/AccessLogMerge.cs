@@ -15,11 +15,11 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     private const int LinesPerNode = 16;
     private const int LinesPerWrite = 2048;
 
-    /// <summary>How long a silent node holds up the past entries of the others.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    /// <summary>How long an unresponsive node may delay the past entries of the others.</summary>
+    private static readonly TimeSpan MergeTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>For each frame of past entries. A node may have to search all its files for one.</summary>
-    private static readonly TimeSpan FrameLimit = TimeSpan.FromSeconds(20);
+    /// <summary>The timeout per frame of past entries. A node may have to search all its files for one.</summary>
+    private static readonly TimeSpan FrameTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>New entries that arrive within this time are sorted.</summary>
     private static readonly TimeSpan SortDelay = TimeSpan.FromMilliseconds(300);
@@ -31,10 +31,10 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
 
     public async Task RunAsync(Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var nodes = TrafficPoll.NodesOf(manager.State).ToDictionary(node => node.Id, node => new NodeFeed(node));
         ChannelReader<AccessLogLineDto>[] past = [.. nodes.Values.Select(feed => feed.Past.Reader)];
-        var reading = _new.Writer.EndWithAsync(ReadNodesAsync(nodes, life.Token));
+        var reading = _new.Writer.EndWithAsync(ReadNodesAsync(nodes, lifetime.Token));
         try
         {
             await WritePastAsync(past, write, ct);
@@ -50,7 +50,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await reading;
         }
     }
@@ -58,7 +58,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
     private async Task WritePastAsync(
         ChannelReader<AccessLogLineDto>[] past, Func<IReadOnlyList<AccessLogLineDto>, Task> write, CancellationToken ct)
     {
-        var merge = new TimeMerge<AccessLogLineDto>(line => line.Time, Patience, null, manager.Time);
+        var merge = new TimeMerge<AccessLogLineDto>(line => line.Time, MergeTimeout, null, manager.Time);
         var (tail, order) = (new PriorityQueue<AccessLogLineDto, (DateTimeOffset, long)>(), 0L);
         await foreach (var line in merge.ReadAsync(past, ct))
             if (request.Tail is null)
@@ -71,11 +71,11 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
             await write([line]);
     }
 
-    /// <summary>While following, it reconnects to nodes that were lost, and connects to new ones.</summary>
+    /// <summary>While following, reconnects to lost nodes and connects to new ones.</summary>
     private async Task ReadNodesAsync(Dictionary<NodeId, NodeFeed> feeds, CancellationToken until)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(until);
-        var ct = life.Token;
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(until);
+        var ct = lifetime.Token;
         try
         {
             foreach (var feed in feeds.Values)
@@ -98,7 +98,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await Task.WhenAll(feeds.Values.Select(feed => feed.Work))
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -119,7 +119,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            problem = $"it did not respond within {FrameLimit.TotalSeconds:0} s";
+            problem = $"it did not respond within {FrameTimeout.TotalSeconds:0} s";
         }
         finally
         {
@@ -155,7 +155,7 @@ internal sealed class AccessLogMerge(ManagerContext manager, AccessLogStreamRequ
         async Task<AccessLogBatch?> ReadFrameAsync()
         {
             using var timeout = new CancellationTokenSource(
-                isCaughtUp && query.Follow ? Timeout.InfiniteTimeSpan : FrameLimit, manager.Time);
+                isCaughtUp && query.Follow ? Timeout.InfiniteTimeSpan : FrameTimeout, manager.Time);
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
             return await FrameStream.ReadFrameAsync<AccessLogBatch>(stream, FrameLimits.FromAgent, limit.Token);
         }

@@ -9,7 +9,7 @@ internal sealed class ClusterTraffic
 {
     public const string OtherCaller = "other";
 
-    private const int MaxNamedNodes = 5;
+    private const int MaxListedNodes = 5;
 
     private readonly Dictionary<(ServiceId Service, string Caller), RateSum> _edges = [];
     private readonly HashSet<TaskId> _ejected = [];
@@ -32,12 +32,12 @@ internal sealed class ClusterTraffic
         }
     }
 
-    /// <param name="state">the caller's view: services outside of it are left out, or are unnamed callers</param>
+    /// <param name="state">the caller's view: other services are omitted, or appear as anonymous callers</param>
     public TrafficDto Write(StateSnapshot state)
     {
         var edges = _edges.ToLookup(edge => edge.Key.Service);
         var ejected = _ejected.Select(state.Task).OfType<ServiceTask>().ToLookup(task => task.ServiceId, state.NameOf);
-        var more = _missing.Count - MaxNamedNodes;
+        var more = _missing.Count - MaxListedNodes;
         return new TrafficDto
         {
             Services =
@@ -61,7 +61,7 @@ internal sealed class ClusterTraffic
                     }),
             ],
             Warnings = more > 0
-                ? [.. _missing.Take(MaxNamedNodes), $"the traffic of {more} more nodes is missing"]
+                ? [.. _missing.Take(MaxListedNodes), $"the traffic of {more} more nodes is missing"]
                 : [.. _missing],
         };
     }

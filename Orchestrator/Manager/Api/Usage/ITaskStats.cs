@@ -3,6 +3,6 @@ namespace Orchestrator.Manager.Api.Usage;
 /// <summary>The source of the tasks' current resource usage.</summary>
 public interface ITaskStats
 {
-    /// <returns>without the tasks that could not be measured</returns>
+    /// <returns>the stats by task; omits tasks that could not be measured</returns>
     Task<IReadOnlyDictionary<TaskId, TaskStats>> ReadAsync(IReadOnlyList<ServiceTask> tasks, CancellationToken ct);
 }

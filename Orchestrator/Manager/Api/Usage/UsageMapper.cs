@@ -69,7 +69,7 @@ internal static class UsageMapper
     {
         if (reading is { Stats.Containers.IsEmpty: true } && name.Length == 0)
             return Reading(reading.ReadAt, reading.Stats);
-        return reading?.Stats.Containers.FirstOrDefault(one => one.Name == name) is { } share
+        return reading?.Stats.Containers.FirstOrDefault(item => item.Name == name) is { } share
             ? Reading(reading.ReadAt, new ContainerStats(share.CpuNanoseconds, share.MemoryBytes, 0, share.Pids)
             {
                 Disk = share.Disk, Network = name.Length == 0 ? reading.Stats.Network : null,

@@ -3,7 +3,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
-/// <summary>The check of <c>doctor</c> for <see cref="ImageVolumes"/>. Pure.</summary>
+/// <summary>The <c>doctor</c> check for <see cref="ImageVolumes"/>. Pure.</summary>
 internal static class ImageVolumeDiagnosis
 {
     private const int MaxFindings = 20;

@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Api.Volumes;
 /// </summary>
 internal static class ImageVolumeWarnings
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(3);
 
     /// <param name="previous">null for a new service</param>
     public static async Task<IEnumerable<string>> FindAsync(
@@ -21,11 +21,11 @@ internal static class ImageVolumeWarnings
         if (context.Manager is not { } manager || manager.Store.Current.Service(id) is not { Spec: var spec } service
             || Dependencies.Of(spec).Any(source => source.Volumes))
             return [];
-        // The registry is only queried for a digest.
+        // The registry is queried only for images that are pinned to a digest.
         if (!spec.Template.AnyContainer(
             container => ImageName.IsFixed(container.Image) || EnginesFor(context, manager, container.Image).Any()))
             return [];
-        using var timeout = new CancellationTokenSource(Limit, context.Time);
+        using var timeout = new CancellationTokenSource(LookupTimeout, context.Time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, timeout.Token);
         var changed = ContainersOf(spec).Where(container => previous is null || !ContainersOf(previous).Any(
             old => old.Image == container.Image && TargetsOf(old).SequenceEqual(TargetsOf(container))));
@@ -68,7 +68,7 @@ internal static class ImageVolumeWarnings
         if (context.Engines.Local is { IsUnresponsive: false } local)
             yield return local;
         var node = manager.Store.Current.Nodes.Values.FirstOrDefault(
-            one => one.IsReady && one.Description.Images.Contains(image));
+            candidate => candidate.IsReady && candidate.Description.Images.Contains(image));
         if (node is not null && context.Engines.OfCluster(manager).Of(node.Id) is { IsUnresponsive: false } remote)
             yield return remote;
     }

@@ -49,8 +49,7 @@ internal static class VolumeDiagnosis
         return null;
     }
 
-    /// <summary>The cluster cannot tell whether such a copy has the newest data, so it never suggests deleting it.
-    /// </summary>
+    /// <summary>An unrecorded copy may have the newest data, so the advice never suggests deleting it.</summary>
     private static IEnumerable<Finding> Unrecorded(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;

@@ -15,10 +15,10 @@ namespace Orchestrator.Manager.Api.WebUi;
 internal sealed class WebUiTokenEndpoints(ApiContext context)
 {
     private const string Path = "/swarmnet/v1/page/tokens";
-    private const int MostTokens = 1000;
+    private const int MaxTokens = 1000;
 
-    private static readonly TimeSpan UsualLife = TimeSpan.FromHours(12);
-    private static readonly TimeSpan LongestLife = TimeSpan.FromDays(365);
+    private static readonly TimeSpan DefaultLifetime = TimeSpan.FromHours(12);
+    private static readonly TimeSpan MaxLifetime = TimeSpan.FromDays(365);
 
     public void Map(IEndpointRouteBuilder routes)
     {
@@ -49,28 +49,28 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
             : [AccessRole.WebUiEditor, AccessRole.WebUiCommand];
         foreach (var role in roles)
             RoleBindings.RequireHeld(manager.Caller, new Grant(role, Namespaces.All), "a web UI token has it");
-        var life = request.Seconds == 0 ? UsualLife : LifeOf(request.Seconds);
-        var page = context.Page ?? throw ApiException.Unavailable(
+        var lifetime = request.Seconds == 0 ? DefaultLifetime : LifetimeOf(request.Seconds);
+        var webUi = context.Page ?? throw ApiException.Unavailable(
             "the web UI is not served on this host: see --ui-addr");
         var now = manager.Time.GetUtcNow();
         var token = AccessToken.Create(manager.Ids);
-        var kept = new PageToken
+        var stored = new PageToken
         {
             Id = token.Id,
             Meta = ObjectMeta.New(now),
             Digest = token.Digest(),
-            ExpiresAt = now + life,
+            ExpiresAt = now + lifetime,
             LooksOnly = request.LooksOnly,
         };
         await manager.UntilAcceptedAsync(state =>
         {
-            PageToken[] ended = [.. state.PageTokens.Values.Where(one => one.ExpiresAt <= now)];
-            return state.PageTokens.Count - ended.Length < MostTokens
-                ? [.. ended.Select(Change.Delete), Change.Create(kept)]
-                : throw ApiException.Conflict($"the limit of {MostTokens} web UI tokens is reached: revoke some");
+            PageToken[] expired = [.. state.PageTokens.Values.Where(old => old.ExpiresAt <= now)];
+            return state.PageTokens.Count - expired.Length < MaxTokens
+                ? [.. expired.Select(Change.Delete), Change.Create(stored)]
+                : throw ApiException.Conflict($"the limit of {MaxTokens} web UI tokens is reached: revoke some");
         }, http.RequestAborted);
-        var dto = Write(kept);
-        (dto.Address, dto.Fingerprint) = ($"{page.Address}#token={token.Reveal()}", page.Fingerprint());
+        var dto = Write(stored);
+        (dto.Address, dto.Fingerprint) = ($"{webUi.Address}#token={token.Reveal()}", webUi.Fingerprint());
         await Respond.JsonAsync(http, StatusCodes.Status201Created, dto, WireJson.Default.PageTokenDto);
     }
 
@@ -85,10 +85,10 @@ internal sealed class WebUiTokenEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    private static TimeSpan LifeOf(long seconds) => seconds > 0 && seconds <= LongestLife.TotalSeconds
+    private static TimeSpan LifetimeOf(long seconds) => seconds > 0 && seconds <= MaxLifetime.TotalSeconds
         ? TimeSpan.FromSeconds(seconds)
         : throw ApiException.Bad(
-            $"Seconds: a token's lifetime must be from 1 second to {LongestLife.TotalDays:0} days");
+            $"Seconds: a token's lifetime must be from 1 second to {MaxLifetime.TotalDays:0} days");
 
     private static PageTokenDto Write(PageToken token) => new()
     {

@@ -18,7 +18,7 @@ internal sealed class DeployWebhookEndpoints(ApiContext context)
         routes.MapDelete("/service-hooks/{id}", RemoveAsync).Requires(Verb.Delete, "deploy-webhook");
     }
 
-    /// <summary>Of all services, or of the one that is named.</summary>
+    /// <summary>Lists the webhooks of the given service, or of all services.</summary>
     private Task ListAsync(HttpContext http)
     {
         var state = context.RequireManager(http).State;

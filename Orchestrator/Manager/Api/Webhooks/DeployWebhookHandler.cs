@@ -20,7 +20,7 @@ namespace Orchestrator.Manager.Api.Webhooks;
 internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger logger)
 {
     /// <summary>Bytes. The body is only read to recognize notifications that are not pushes.</summary>
-    public const int MostOfBody = 256 * 1024;
+    public const int MaxCallBody = 256 * 1024;
 
     /// <summary>The rate limit per webhook: a burst, then one call per interval.</summary>
     private const int Burst = 10;
@@ -84,16 +84,16 @@ internal sealed partial class DeployWebhookHandler(ApiContext context, ILogger l
 
     private static async Task<ReadOnlyMemory<byte>> ReadBodyAsync(HttpContext http)
     {
-        if (http.Request.ContentLength > MostOfBody)
+        if (http.Request.ContentLength > MaxCallBody)
             throw TooLarge();
-        var body = new byte[(http.Request.ContentLength ?? MostOfBody) + 1];
+        var body = new byte[(http.Request.ContentLength ?? MaxCallBody) + 1];
         var length = await http.Request.Body.ReadAtLeastAsync(
             body, body.Length, throwOnEndOfStream: false, http.RequestAborted);
-        return length > MostOfBody ? throw TooLarge() : body.AsMemory(0, length);
+        return length > MaxCallBody ? throw TooLarge() : body.AsMemory(0, length);
     }
 
     private static ApiException TooLarge() =>
-        new(StatusCodes.Status413PayloadTooLarge, $"the body is larger than the limit of {MostOfBody} bytes");
+        new(StatusCodes.Status413PayloadTooLarge, $"the body is larger than the limit of {MaxCallBody} bytes");
 
     /// <summary>An empty value comes from an unset variable, and must not be treated as an omitted argument.</summary>
     private static string Argument(HttpContext http, string name)

@@ -4,13 +4,12 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Secret addresses through which others update a service: makes, finds and removes them.</summary>
+/// <summary>Creates, finds and removes deploy webhooks: secret URLs that update a service's image.</summary>
 internal static class DeployWebhookWrites
 {
-    /// <summary>Of one service.</summary>
-    private const int MostHooks = 20;
+    private const int MaxHooks = 20;
 
-    /// <returns>the hook, and the secret that leads to it</returns>
+    /// <returns>the webhook, and the secret for its URL</returns>
     public static async Task<(ServiceHook Hook, string Secret)> CreateAsync(
         ManagerContext manager, string service, CancellationToken ct)
     {
@@ -26,9 +25,9 @@ internal static class DeployWebhookWrites
         await manager.UntilAcceptedAsync(state =>
         {
             var target = Lookups.Service(state, hook.ServiceId.Value);
-            return state.ServiceHooks.Values.Count(other => other.ServiceId == target.Id) < MostHooks
+            return state.ServiceHooks.Values.Count(other => other.ServiceId == target.Id) < MaxHooks
                 ? [Change.Create(hook), Change.Require(target)]
-                : throw ApiException.Conflict($"service {target.Spec.Name} has {MostHooks} deploy webhooks, which is "
+                : throw ApiException.Conflict($"service {target.Spec.Name} has {MaxHooks} deploy webhooks, which is "
                     + "the limit: remove one first");
         }, ct);
         return (hook, token.Reveal());
@@ -37,7 +36,7 @@ internal static class DeployWebhookWrites
     public static Task RemoveAsync(ManagerContext manager, string id, CancellationToken ct) =>
         manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.ServiceHook(state, id))], ct);
 
-    /// <returns>null: nobody has this secret, or its service is gone</returns>
+    /// <returns>null if no webhook has this secret, or its service was removed</returns>
     public static ServiceHook? Find(StateSnapshot state, AccessToken secret) =>
         state.ServiceHooks.TryGetValue(secret.Id, out var hook) && secret.Fits(hook.Hash)
             && state.Service(hook.ServiceId) is not null

@@ -9,7 +9,7 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Addresses outside that are told of events. Docker has nothing like it.</summary>
+/// <summary>Manages event webhooks, which send cluster events to external URLs. Docker has no equivalent.</summary>
 internal sealed class EventWebhookEndpoints(ApiContext context)
 {
     public void Map(IEndpointRouteBuilder routes)
@@ -34,12 +34,12 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         var manager = context.RequireManager(http);
         var spec = await RequestBody.ReadAsync(http, WireJson.Default.HookSpecDto);
         var isSigned = WebhookMapper.TargetOf(spec) == HookTarget.Http;
-        var made = isSigned && string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
+        var generated = isSigned && string.IsNullOrEmpty(spec.Secret) ? SigningSecret.New(manager.Ids) : null;
         var id = HookId.From(manager.Ids.Next());
-        var hook = WebhookMapper.Read(spec with { Secret = made ?? spec.Secret }, id, manager.State);
+        var hook = WebhookMapper.Read(spec with { Secret = generated ?? spec.Secret }, id, manager.State);
         await EventWebhookWrites.CreateAsync(manager, hook, http.RequestAborted);
         await Respond.JsonAsync(
-            http, StatusCodes.Status201Created, new HookCreateResponseDto { Id = id.Value, Secret = made },
+            http, StatusCodes.Status201Created, new HookCreateResponseDto { Id = id.Value, Secret = generated },
             WireJson.Default.HookCreateResponseDto);
     }
 
@@ -54,8 +54,8 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         var (manager, name) = (context.RequireManager(http), http.RouteText("id"));
         var sending = (http.Place("place"), http.Place("from")) switch
         {
-            ({ } place, null) => EventWebhookWrites.SendAgainAsync(manager, name, place, http.RequestAborted),
-            (null, { } from) => EventWebhookWrites.GoBackAsync(manager, name, from, http.RequestAborted),
+            ({ } place, null) => EventWebhookWrites.RedeliverOneAsync(manager, name, place, http.RequestAborted),
+            (null, { } from) => EventWebhookWrites.RewindAsync(manager, name, from, http.RequestAborted),
             _ => throw ApiException.Bad(
                 "specify either 'place' (the cursor of one event) or 'from' (the cursor to redeliver from)"),
         };

@@ -8,13 +8,13 @@ using Orchestrator.Manager.Events;
 
 namespace Orchestrator.Manager.Api.Webhooks;
 
-/// <summary>Refuses hooks that could never tell anybody anything.</summary>
+/// <summary>Rejects event webhooks that could never deliver an event.</summary>
 internal static class EventWebhookValidator
 {
-    private const int LongestUrl = 2000;
-    private const int MostPatterns = 100;
+    private const int MaxUrlLength = 2000;
+    private const int MaxPatterns = 100;
 
-    /// <exception cref="ApiException">says what is wrong and where</exception>
+    /// <exception cref="ApiException">names the invalid field</exception>
     public static void Check(Hook hook)
     {
         SpecValidator.Name(hook.Name);
@@ -23,8 +23,8 @@ internal static class EventWebhookValidator
             Heartbeat(hook, interval);
         else if (hook.Events.IsEmpty)
             throw ApiException.Bad("Events: at least one is required, such as task.failed or service.*, or * for all");
-        if (hook.Events.Length > MostPatterns || hook.Filters.Length > MostPatterns)
-            throw ApiException.Bad($"Events, Filters: more than the limit of {MostPatterns} of each");
+        if (hook.Events.Length > MaxPatterns || hook.Filters.Length > MaxPatterns)
+            throw ApiException.Bad($"Events, Filters: more than the limit of {MaxPatterns} of each");
         foreach (var pattern in hook.Events)
             if (EventPattern.ProblemOf(pattern) is { } problem)
                 throw ApiException.Bad($"Events: {problem}");
@@ -49,8 +49,8 @@ internal static class EventWebhookValidator
 
     private static void Target(Hook hook)
     {
-        if (hook.Url.Length > LongestUrl)
-            throw ApiException.Bad($"Url: expected a URL of at most {LongestUrl} characters");
+        if (hook.Url.Length > MaxUrlLength)
+            throw ApiException.Bad($"Url: expected a URL of at most {MaxUrlLength} characters");
         if (hook.Nats is not null && hook.Target != HookTarget.Nats)
             throw ApiException.Bad("Nats: these settings require a nats:// or tls:// URL");
         if (hook.Nats is { } nats)

@@ -36,14 +36,14 @@ internal static class EventWebhookWrites
         manager.UntilAcceptedAsync(state => [Change.Delete(Lookups.Hook(state, name))], ct);
 
     /// <summary>Redelivers one event, regardless of its earlier outcome.</summary>
-    public static Task SendAgainAsync(
+    public static Task RedeliverOneAsync(
         ManagerContext manager, string name, EventPlace cursor, CancellationToken ct) =>
         ChangeAsync(manager, name, cursor, progress => progress.Again.Contains(cursor)
             ? progress
             : progress with { Again = progress.Again.Add(cursor) }, ct);
 
     /// <summary>Rewinds the webhook's cursor, which redelivers this event and all later ones.</summary>
-    public static Task GoBackAsync(ManagerContext manager, string name, EventPlace cursor, CancellationToken ct) =>
+    public static Task RewindAsync(ManagerContext manager, string name, EventPlace cursor, CancellationToken ct) =>
         ChangeAsync(manager, name, cursor, progress => progress with
         {
             Done = cursor.JustBefore,

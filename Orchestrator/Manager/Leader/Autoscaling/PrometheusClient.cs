@@ -4,8 +4,7 @@ using Orchestrator.Control.Autoscaling;
 
 namespace Orchestrator.Manager.Leader.Autoscaling;
 
-/// <summary>Runs instant queries. Its problems are shown to a namespace's users, so they do not name the server.
-/// </summary>
+/// <summary>Runs instant queries. Errors are shown to a namespace's users, so they omit the server's name.</summary>
 internal sealed class PrometheusClient(TimeProvider time) : IDisposable
 {
     private const int MaxResponseBytes = 64 * 1024;

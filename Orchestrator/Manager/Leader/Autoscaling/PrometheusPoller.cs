@@ -11,7 +11,7 @@ namespace Orchestrator.Manager.Leader.Autoscaling;
 /// </summary>
 internal sealed class PrometheusPoller(StateStore store, TimeProvider time)
 {
-    private const int QueriesAtOnce = 16;
+    private const int MaxParallel = 16;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -57,7 +57,7 @@ internal sealed class PrometheusPoller(StateStore store, TimeProvider time)
             if (_lastRead.TryRemove(unused))
                 _results.TryRemove(unused.Key, out _);
         return Parallel.ForEachAsync(
-            _lastRead.Keys, new ParallelOptions { MaxDegreeOfParallelism = QueriesAtOnce, CancellationToken = ct },
+            _lastRead.Keys, new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
             async (query, token) =>
                 _results[query] = (await client.QueryAsync(store.Current.Cluster?.Spec, query, token),
                     time.GetTimestamp()));

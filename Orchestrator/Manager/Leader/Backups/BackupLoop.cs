@@ -4,17 +4,17 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>The leader's loop: proposes the decisions about runs, and owns one worker for each run's step.</summary>
+/// <summary>The leader's backup loop: proposes state changes of runs, and starts one worker per active step.</summary>
 internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 {
     /// <summary>Each step is a restic process on the group's node.</summary>
-    private const int MaxStepsOfGroup = 4;
+    private const int MaxStepsPerGroup = 4;
 
     private static readonly TimeSpan ActiveInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan ScheduleInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Backups become overdue, and runs expire, without a change of the state.</summary>
-    private static readonly TimeSpan LongestSleep = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxSleep = TimeSpan.FromSeconds(10);
 
     private static readonly TableSet Inputs = new(Table.BackupPolicies, Table.BackupRuns);
 
@@ -40,8 +40,8 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
 
     private async Task<NextStep> AdvanceAsync(CancellationToken ct)
     {
-        var schedules = context.Time.GetElapsedTime(_scheduledAt) >= ScheduleInterval;
-        if (schedules)
+        var isScheduleDue = context.Time.GetElapsedTime(_scheduledAt) >= ScheduleInterval;
+        if (isScheduleDue)
         {
             _scheduledAt = context.Time.GetTimestamp();
             foreach (var due in BackupScheduler.Decide(context.Store.Current, Now, context.Ids.Next))
@@ -51,7 +51,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         var hasAdvanced = await _loop.TryProposeAsync(context.Proposer, changes, ct);
         if (await SuperviseAsync(ct) || hasAdvanced)
             return new(hasAdvanced ? TimeSpan.Zero : ActiveInterval);
-        return new(schedules ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
+        return new(isScheduleDue ? IdleTime(context.Store.Current) : ScheduleInterval, Inputs.IsAffectedBy);
     }
 
     private TimeSpan? IdleTime(StateSnapshot state)
@@ -59,8 +59,8 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         var policies = state.All(StoredKinds.BackupPolicies);
         if (policies.IsEmpty && state.All(StoredKinds.BackupRuns).IsEmpty)
             return null;
-        var left = policies.Values.Min(BackupScheduler.DueAt) - Now;
-        return left < LongestSleep ? left : LongestSleep;
+        var remaining = policies.Values.Min(BackupScheduler.DueAt) - Now;
+        return remaining < MaxSleep ? remaining : MaxSleep;
     }
 
     /// <returns>whether any run is unfinished</returns>
@@ -78,10 +78,10 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         foreach (var run in runs.Values.Where(run => BackupPlanner.HasStep(run) && !_steps.ContainsKey(run.Id)))
         {
             if (run.Group.Length > 0
-                && _steps.Keys.Count(id => runs.GetValueOrDefault(id)?.Group == run.Group) >= MaxStepsOfGroup)
+                && _steps.Keys.Count(id => runs.GetValueOrDefault(id)?.Group == run.Group) >= MaxStepsPerGroup)
                 continue;
-            var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            _steps[run.Id] = new Step(life, WorkAsync(run, life.Token));
+            var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            _steps[run.Id] = new Step(lifetime, WorkAsync(run, lifetime.Token));
         }
         return runs.Values.Any(run => !run.IsOver);
     }
@@ -103,7 +103,7 @@ internal sealed partial class BackupLoop(BackupContext context, ILogger log)
         }
         catch (Exception e)
         {
-            // The limit of attempts ends the run.
+            // The run fails once it reaches its attempt limit.
             LogFailed(log, run.Subject, e);
         }
     }

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>One attempt at the step of a run's phase.</summary>
+/// <summary>One attempt to execute the current phase of a backup or restore run.</summary>
 internal sealed class BackupStep(
     BackupContext context, StateSnapshot state, BackupRun run, Action<ResticReport> progress)
 {
@@ -17,7 +17,7 @@ internal sealed class BackupStep(
     public async Task<ResticResult> RunAsync(CancellationToken ct)
     {
         var images = run.IsCluster ? new ImageBackups(context.Streams, context.Time, context.Self, state) : null;
-        var ofImages = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
+        var warning = images is not null && run.Phase == BackupPhase.Saving ? await images.SaveAsync(ct) : "";
         foreach (var call in _plan.Calls())
         {
             var result = await SendAsync(call, ct);
@@ -25,8 +25,8 @@ internal sealed class BackupStep(
         }
         if (images is not null && run.Phase == BackupPhase.Pruning && _plan.Result.Error.Length == 0
             && _plan.Listings is [var listing])
-            ofImages = await images.PruneAsync(listing.Result.Snapshots.Except(_plan.Result.Snapshots), ct);
-        return ofImages.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Clean(ofImages) };
+            warning = await images.PruneAsync(listing.Result.Snapshots.Except(_plan.Result.Snapshots), ct);
+        return warning.Length == 0 ? _plan.Result : _plan.Result with { Warning = BackupWorker.Clean(warning) };
     }
 
     private async Task<ResticResult> SendAsync(StepCall call, CancellationToken ct)

@@ -9,7 +9,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
 {
     private const int MaxErrorLength = 400;
 
-    /// <summary>A pipe hides the exit code of a failed dump, but its output is then as small as this.</summary>
+    /// <summary>A shell pipe hides a failed dump's exit code, so output smaller than this is suspect.</summary>
     private const int SuspectBytes = 4096;
 
     private string _errors = "";
@@ -37,10 +37,10 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
     public async Task<ResticResult> ImportAsync(
         Func<ResticExchange.Sink, CancellationToken, Task<ResticResult>> restore, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         await using var stream = await OpenAsync(hasInput: true, ct);
         await using var channel = new TaskChannel(stream, stream, ct);
-        var reading = ReadAsync(channel, (_, _) => Task.CompletedTask, life.Token);
+        var reading = ReadAsync(channel, (_, _) => Task.CompletedTask, lifetime.Token);
         try
         {
             var result = await restore(SendAsync, ct);
@@ -59,7 +59,7 @@ internal sealed class DumpCommand(INodeStreams streams, ServiceTask task, Immuta
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 

@@ -8,8 +8,8 @@ using Orchestrator.Manager.Leader.Images;
 namespace Orchestrator.Manager.Leader.Backups;
 
 /// <summary>
-/// The pushed images in the repository of the cluster state, one snapshot for each. restic runs on the leader, so no
-/// worker gets that repository's secrets. One instance for each operation.
+/// Backs up pushed images to the cluster state's repository, one snapshot each. restic runs on the leader, so no
+/// worker gets that repository's secrets. Use one instance per operation.
 /// </summary>
 /// <param name="self">the leader's node</param>
 internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, NodeId self, StateSnapshot state)
@@ -55,7 +55,7 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         return result.Error.Length == 0 ? "" : $"old images were not removed: {result.Error}";
     }
 
-    /// <summary>Any cluster's snapshot will do, because the node verifies the image against its digest.</summary>
+    /// <summary>Accepts any cluster's snapshot, because the node verifies the image against its digest.</summary>
     /// <returns>why the node did not get the image; empty if it did</returns>
     public async Task<string> RestoreAsync(NodeId node, ImageStreamRequest import, CancellationToken ct)
     {
@@ -104,14 +104,14 @@ internal sealed class ImageBackups(INodeStreams streams, TimeProvider time, Node
         {
             var exchange = new ResticExchange(streams, time)
             {
-                Input = (sink, life) => CopyWholeAsync(transfer, sink, life),
+                Input = (sink, cancel) => CopyWholeAsync(transfer, sink, cancel),
             };
             return new ImageReply { Error = (await RunAsync(exchange, request, token)).Error };
         }, ct);
         return reply.Error;
     }
 
-    /// <summary>Parses the transfer meanwhile, because a truncated one must not become the image's snapshot.</summary>
+    /// <summary>Parses the transfer while copying it, so a truncated one never becomes the image's snapshot.</summary>
     private static async Task CopyWholeAsync(Stream transfer, ResticExchange.Sink sink, CancellationToken ct)
     {
         var (pipe, buffer) = (new Pipe(), new byte[BufferBytes]);

@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Leader.Backups;
 /// <summary>Runs on the leader, and checks one repository at a time.</summary>
 internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
 {
-    /// <summary>After a check without a result, and between two looks at the clock.</summary>
+    /// <summary>The delay after an inconclusive check, and the polling interval.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMinutes(5);
 
     /// <summary>Lets a series of backups end first.</summary>
@@ -28,8 +28,8 @@ internal sealed class RepositoryCheckLoop(BackupContext context, ILogger log)
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
         var (state, now) = (context.Store.Current, context.Time.GetUtcNow());
-        var due = RepositoryChecks.Due(state, context.Self, now).FirstOrDefault(one =>
-            !_inconclusive.TryGetValue(one.Target, out var at) || context.Time.GetElapsedTime(at) >= Pause);
+        var due = RepositoryChecks.Due(state, context.Self, now).FirstOrDefault(candidate =>
+            !_inconclusive.TryGetValue(candidate.Target, out var at) || context.Time.GetElapsedTime(at) >= Pause);
         if (due is null)
             return new(state.All(StoredKinds.BackupPolicies).IsEmpty ? null : Pause, Inputs.IsAffectedBy);
         if (await CheckAsync(state, due, ct) is not { } error)

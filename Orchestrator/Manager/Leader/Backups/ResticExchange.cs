@@ -2,11 +2,13 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>The manager's end of a restic stream.</summary>
+/// <summary>
+/// The manager's end of a restic stream. It concurrently receives reports, sends heartbeats and sends the input.
+/// </summary>
 internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 {
     /// <summary>Longer than the agent's lease, so that restic has stopped before the manager gives up.</summary>
-    private static readonly TimeSpan SilenceLimit = ResticStreamRequest.Lease * 1.5;
+    private static readonly TimeSpan IdleTimeout = ResticStreamRequest.Lease * 1.5;
 
     public delegate Task Sink(ReadOnlyMemory<byte> data, CancellationToken ct);
 
@@ -23,9 +25,9 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
     public async Task<ResticResult> RunAsync(NodeId node, ResticStreamRequest request, CancellationToken ct)
     {
         await using var stream = await streams.OpenAsync(node, request, ct);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        using var turn = new SemaphoreSlim(1);
-        var (result, heartbeats, input) = (ReceiveAsync(stream, life.Token), SendHeartbeatsAsync(), SendInputAsync());
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var writeLock = new SemaphoreSlim(1);
+        var (result, heartbeats, input) = (ReceiveAsync(stream, stop.Token), SendHeartbeatsAsync(), SendInputAsync());
         try
         {
             // A failure of the connection is left to the receiver, which may still get restic's own error.
@@ -36,20 +38,20 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         }
         finally
         {
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await Task.WhenAll(result, heartbeats, input).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         async Task SendAsync(ResticInput frame)
         {
-            await turn.WaitAsync(life.Token);
+            await writeLock.WaitAsync(stop.Token);
             try
             {
-                await FrameStream.WriteFrameAsync(stream, frame, life.Token);
+                await FrameStream.WriteFrameAsync(stream, frame, stop.Token);
             }
             finally
             {
-                turn.Release();
+                writeLock.Release();
             }
         }
 
@@ -57,12 +59,12 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
         {
             while (true)
             {
-                await Task.Delay(ResticStreamRequest.HeartbeatInterval, time, life.Token);
+                await Task.Delay(ResticStreamRequest.HeartbeatInterval, time, stop.Token);
                 await SendAsync(new ResticInput());
             }
         }
 
-        // False if the input is too small. It then gets no end, so the node saves no snapshot.
+        // Returns false if the input is too small. No end frame is sent then, so the node saves no snapshot.
         async Task<bool> SendInputAsync()
         {
             if (Input is null)
@@ -72,7 +74,7 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
             {
                 bytes += data.Length;
                 return SendAsync(new ResticInput { Data = data });
-            }, life.Token);
+            }, stop.Token);
             if (bytes < request.MinDumpBytes)
                 return false;
             await SendAsync(new ResticInput { IsEnd = true });
@@ -108,8 +110,8 @@ internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 
     private async Task<ResticReport> ReadAsync(NodeStream stream, CancellationToken ct)
     {
-        using var silence = new CancellationTokenSource(SilenceLimit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, silence.Token);
+        using var idle = new CancellationTokenSource(IdleTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, idle.Token);
         try
         {
             return await FrameStream.ReadFrameAsync<ResticReport>(

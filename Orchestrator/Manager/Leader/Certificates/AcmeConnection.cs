@@ -14,7 +14,7 @@ internal sealed class AcmeConnection(HttpMessageHandler handler, TimeProvider ti
     private const int NonceAttempts = 20;
     private const int MaxThrottledRequests = 5;
 
-    private static readonly TimeSpan LongestThrottle = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxThrottleDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
 
     private readonly HttpClient _http = new(handler)
@@ -70,7 +70,7 @@ internal sealed class AcmeConnection(HttpMessageHandler handler, TimeProvider ti
     /// <returns>whether to repeat the request</returns>
     private async Task<bool> WaitIfThrottledAsync(AcmeResponse response, CancellationToken ct)
     {
-        if (response is not { Status: 503, RetryAfter: { } wait } || wait > LongestThrottle
+        if (response is not { Status: 503, RetryAfter: { } wait } || wait > MaxThrottleDelay
             || ++_throttled > MaxThrottledRequests)
             return false;
         await Task.Delay(TimeSpan.FromSeconds(Math.Max(wait.TotalSeconds, _throttled)), time, ct);

@@ -4,7 +4,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>Owns the running <see cref="AcmeWork"/>: one job for a host, and a limited number in all.</summary>
+/// <summary>Owns the running <see cref="AcmeWork"/>: at most one job per host, and a limited number in total.</summary>
 internal sealed partial class AcmeJobs(CertificateContext context, ILogger logger) : IAsyncDisposable
 {
     public const int MaxJobs = 16;
@@ -12,8 +12,8 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
     /// <summary>Checks start only while fewer jobs run, so that they never keep an order waiting.</summary>
     private const int MaxJobsForChecks = 8;
 
-    private static readonly TimeSpan ShortestRecheck = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan LongestRecheck = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MinRecheck = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan MaxRecheck = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan PauseAfterError = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(10);
 
@@ -23,7 +23,7 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
 
     public IEnumerable<Task> Running => _jobs.Values.Select(job => job.Task);
 
-    /// <summary>Forgets finished jobs. Call it before reading the state, which then has their results.</summary>
+    /// <summary>Removes finished jobs. Call it before reading the state, which then has their results.</summary>
     public void Collect()
     {
         foreach (var (host, job) in _jobs.Where(job => job.Value.Task.IsCompleted).ToArray())
@@ -33,7 +33,7 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
         }
     }
 
-    /// <summary>Cancels the jobs that the state has overtaken, and starts those of its plan.</summary>
+    /// <summary>Cancels obsolete jobs, and starts the plan's jobs.</summary>
     /// <returns>when a recheck is due next</returns>
     public async Task<DateTimeOffset?> FollowAsync(StateSnapshot state, CertificatePlan plan, CancellationToken ct)
     {
@@ -50,25 +50,25 @@ internal sealed partial class AcmeJobs(CertificateContext context, ILogger logge
             // A name and its wildcard share a TXT record, and some providers rewrite the whole zone for each change.
             var domain = settings.DnsDomainOf(row.Host)?.Name;
             if (domain is null || _jobs.Values.All(job => job.DnsDomain != domain))
-                Start(row, MaxJobs, life => OrderAsync(work, row, life), domain);
+                Start(row, MaxJobs, token => OrderAsync(work, row, token), domain);
         }
         foreach (var row in plan.RenewalChecks)
-            Start(row, MaxJobsForChecks, life => work.CheckRenewalAsync(row, life));
+            Start(row, MaxJobsForChecks, token => work.CheckRenewalAsync(row, token));
         _rechecks = plan.Unreachable.ToDictionary(
-            row => row.Host, row => _rechecks.GetValueOrDefault(row.Host, now + ShortestRecheck),
+            row => row.Host, row => _rechecks.GetValueOrDefault(row.Host, now + MinRecheck),
             StringComparer.Ordinal);
         foreach (var row in plan.Unreachable.Where(row => _rechecks[row.Host] <= now))
-            if (Start(row, MaxJobsForChecks, life => work.RecheckAsync(row, life)))
+            if (Start(row, MaxJobsForChecks, token => work.RecheckAsync(row, token)))
                 _rechecks[row.Host] = now.AddTicks(
-                    Math.Clamp((now - row.Failure!.At).Ticks / 10, ShortestRecheck.Ticks, LongestRecheck.Ticks));
+                    Math.Clamp((now - row.Failure!.At).Ticks / 10, MinRecheck.Ticks, MaxRecheck.Ticks));
         return _rechecks.Values.Where(at => at > now).Min(at => (DateTimeOffset?)at);
 
         bool Start(DomainCertificate row, int limit, Func<CancellationToken, Task> run, string? dnsDomain = null)
         {
             if (_jobs.Count >= limit || _jobs.ContainsKey(row.Host))
                 return false;
-            var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-            _jobs[row.Host] = new Job(RunAsync(row.Host, run, life.Token), life, settings.Meta.Version, dnsDomain);
+            var token = CancellationTokenSource.CreateLinkedTokenSource(ct);
+            _jobs[row.Host] = new Job(RunAsync(row.Host, run, token.Token), token, settings.Meta.Version, dnsDomain);
             return true;
         }
     }

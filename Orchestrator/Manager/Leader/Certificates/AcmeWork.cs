@@ -15,7 +15,7 @@ internal sealed partial class AcmeWork(
     CertificateContext context, AcmeSettings settings, AcmeAccount account, SemaphoreSlim registration, ILogger logger)
 {
     /// <summary>How long a failing self-check delays an order. With NAT or split DNS, it may never succeed.</summary>
-    public static readonly TimeSpan SelfCheckPatience = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan SelfCheckTimeout = TimeSpan.FromSeconds(20);
 
     private const int MaxChainLength = 24 * 1024;
     private const int WriteAttempts = 10;
@@ -216,7 +216,7 @@ internal sealed partial class AcmeWork(
 
     private async Task WaitForGatewayAsync(string host, CancellationToken ct)
     {
-        var until = context.Now + SelfCheckPatience;
+        var until = context.Now + SelfCheckTimeout;
         while (await CheckAsync(host, ct) is not null && context.Now < until)
             await Task.Delay(SelfCheckPeriod, context.Time, ct);
     }

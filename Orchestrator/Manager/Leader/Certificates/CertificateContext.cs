@@ -7,8 +7,7 @@ namespace Orchestrator.Manager.Leader.Certificates;
 internal sealed record CertificateContext(
     StateStore Store, IProposer Proposer, TimeProvider Time, Func<double> Random)
 {
-    /// <summary>Given a host, the account's thumbprint and the nodes' addresses: see <see cref="ChallengeCheck"/>.
-    /// </summary>
+    /// <summary>Runs a <see cref="ChallengeCheck"/> for a host, account thumbprint and node addresses.</summary>
     public required Func<string, string, IPAddress[], CancellationToken, Task<string?>> CheckChallenge { get; init; }
 
     public required Func<AcmeSettings, HttpMessageHandler> CreateHandler { get; init; }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>What the services want for one host. Pure.</summary>
+/// <summary>The certificate that the services require for one host. Pure.</summary>
 /// <param name="Own">set if the source is a secret</param>
 internal sealed record CertificateDemand(string Namespace, CertificateSource Source, OwnCertificate? Own)
 {
@@ -15,8 +15,8 @@ internal sealed record CertificateDemand(string Namespace, CertificateSource Sou
     public static SortedDictionary<string, CertificateDemand> Of(StateSnapshot state)
     {
         var demands = new SortedDictionary<string, CertificateDemand>(StringComparer.Ordinal);
-        foreach (var service in state.Services.Values.Where(one => GatewayOptions.Domains.IsSet(one.Spec))
-            .OrderBy(one => one.Meta.CreatedAt))
+        foreach (var service in state.Services.Values.Where(item => GatewayOptions.Domains.IsSet(item.Spec))
+            .OrderBy(item => item.Meta.CreatedAt))
             foreach (var host in CertificateSources.HostsOf(service.Spec))
             {
                 var source = CertificateSources.Of(state, service, host);

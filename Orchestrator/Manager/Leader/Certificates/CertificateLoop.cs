@@ -7,7 +7,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Leader.Certificates;
 
-/// <summary>Carries out each <see cref="CertificatePlan"/> while this manager leads.</summary>
+/// <summary>Executes each <see cref="CertificatePlan"/>. Runs on the leader.</summary>
 internal sealed partial class CertificateLoop(CertificateContext context, ILogger logger)
 {
     /// <summary>Changes in one transaction; a row has at most about 60 KB.</summary>
@@ -16,7 +16,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     private static readonly TimeSpan PauseAfterBug = TimeSpan.FromMinutes(1);
 
     /// <summary>Timers do not notice when the host sleeps or its clock is set.</summary>
-    private static readonly TimeSpan LongestSleep = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(10);
 
     private static readonly StoredKind[] DemandKinds =
         [StoredKinds.Services, StoredKinds.Secrets, StoredKinds.Acme];
@@ -27,20 +27,19 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
     private SortedDictionary<string, CertificateDemand>? _demands;
     private StateSnapshot _state = StateSnapshot.Empty;
 
-    /// <summary>Until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         await using var jobs = new AcmeJobs(context, logger);
-        await new WatchLoop("certificates", context.Store, context.Time, logger).RunAsync(async life =>
+        await new WatchLoop("certificates", context.Store, context.Time, logger).RunAsync(async token =>
         {
             try
             {
-                return await StepAsync(jobs, life);
+                return await StepAsync(jobs, token);
             }
             catch (Exception e) when (e is not ProposalException
-                && (e is not OperationCanceledException || !life.IsCancellationRequested))
+                && (e is not OperationCanceledException || !token.IsCancellationRequested))
             {
-                // Every leader has the same state, so an exception would end one daemon after another.
+                // Every leader has the same state, so an unhandled exception would crash one daemon after another.
                 LogUnexpected(logger, e);
                 return new(PauseAfterBug);
             }
@@ -62,7 +61,7 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
             await context.ProposeAsync(batch, ct);
         var dueAt = plan.DueAt is null || recheckAt < plan.DueAt ? recheckAt : plan.DueAt;
         TimeSpan? sleep = dueAt - context.Now is { } left
-            ? TimeSpan.FromTicks(Math.Clamp(left.Ticks, TimeSpan.TicksPerMillisecond, LongestSleep.Ticks))
+            ? TimeSpan.FromTicks(Math.Clamp(left.Ticks, TimeSpan.TicksPerMillisecond, MaxSleep.Ticks))
             : null;
         return new(sleep, NeedsStep, jobs.Running);
     }
@@ -124,8 +123,8 @@ internal sealed partial class CertificateLoop(CertificateContext context, ILogge
             return key.Table == Table.AcmeSettings || (key.Table == Table.Secrets && _demands is not { Count: 0 });
         return HasDomains(_state) || HasDomains(state);
 
-        bool HasDomains(StateSnapshot one) =>
-            one.Services.GetValueOrDefault(key.Key) is { } service && GatewayOptions.Domains.IsSet(service.Spec);
+        bool HasDomains(StateSnapshot snapshot) =>
+            snapshot.Services.GetValueOrDefault(key.Key) is { } service && GatewayOptions.Domains.IsSet(service.Spec);
     }
 
     [LoggerMessage(LogLevel.Error, "unexpected error with certificates, retrying in 1 minute")]

@@ -41,7 +41,7 @@ internal sealed class ChallengeCheck(
         string host, string thumbprint, IReadOnlyCollection<IPAddress> nodes, CancellationToken ct)
     {
         var found = await ResolveAsync(host, ct);
-        IPAddress[] allowed = [.. found.Where(one => nodes.Contains(one) || IsPublic(one)).Take(MaxAddresses)];
+        IPAddress[] allowed = [.. found.Where(ip => nodes.Contains(ip) || IsPublic(ip)).Take(MaxAddresses)];
         if (allowed.Length == 0)
             return found.Length == 0
                 ? $"the leader finds no DNS record for {host}: add an A or AAAA record with a node's address"
@@ -66,7 +66,7 @@ internal sealed class ChallengeCheck(
         try
         {
             return [.. (await resolve(host, ct).WaitAsync(StepTimeout, time, ct))
-                .Select(one => one.IsIPv4MappedToIPv6 ? one.MapToIPv4() : one).Distinct()];
+                .Select(ip => ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip).Distinct()];
         }
         catch (Exception e) when (e is SocketException or TimeoutException)
         {
@@ -74,7 +74,7 @@ internal sealed class ChallengeCheck(
         }
     }
 
-    /// <returns>null if this host has no IPv6 connectivity to find out</returns>
+    /// <returns>null if this host cannot check the address because it lacks IPv6 connectivity</returns>
     private async Task<bool?> FetchAsync(string host, string thumbprint, IPAddress address, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(StepTimeout, time);

@@ -8,8 +8,8 @@ namespace Orchestrator.Manager.Leader.Certificates;
 internal static class RenewalWindows
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromHours(6);
-    private static readonly TimeSpan ShortestPeriod = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan LongestPeriod = TimeSpan.FromDays(1);
+    private static readonly TimeSpan MinPeriod = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(1);
 
     /// <summary>Keeps a CA whose windows are always in the past from causing one order after another.</summary>
     private static readonly TimeSpan MinAge = TimeSpan.FromHours(1);
@@ -29,7 +29,7 @@ internal static class RenewalWindows
     public static IssuedCertificate Apply(
         DomainCertificate row, AcmeResponse? response, double random, DateTimeOffset now)
     {
-        var period = Math.Clamp((response?.RetryAfter ?? CheckPeriod).Ticks, ShortestPeriod.Ticks, LongestPeriod.Ticks);
+        var period = Math.Clamp((response?.RetryAfter ?? CheckPeriod).Ticks, MinPeriod.Ticks, MaxPeriod.Ticks);
         var current = row.Current! with { RenewalCheckAt = now.AddTicks(period) };
         var window = response?.Json["suggestedWindow"] ?? default;
         if (TimeOf(window["start"]) is not { } start || TimeOf(window["end"]) is not { } end || end <= start

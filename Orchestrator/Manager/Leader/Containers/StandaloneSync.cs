@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Containers;
 
-/// <summary>Keeps the records of standalone containers equal to what their engines report.</summary>
+/// <summary>Reconciles the records of standalone containers with their engines' reports.</summary>
 /// <param name="list">returns null if the node's engine is unreachable</param>
 internal sealed class StandaloneSync(
     StateStore store, IProposer proposer, TimeProvider time,

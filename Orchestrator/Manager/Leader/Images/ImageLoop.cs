@@ -8,13 +8,13 @@ using Orchestrator.Manager.Leader.Backups;
 namespace Orchestrator.Manager.Leader.Images;
 
 /// <summary>
-/// Runs on the leader. It copies images to the nodes whose tasks wait for them, and has nodes that are short of
-/// disk space remove unneeded images. All work follows from the state, so a new leader continues it.
+/// Runs on the leader. Copies images to the nodes whose tasks wait for them, and prunes unneeded images on nodes that
+/// are low on disk space. All work is derived from the state, so a new leader continues it.
 /// </summary>
 internal sealed partial class ImageLoop(
     StateStore store, IProposer proposer, INodeStreams streams, TimeProvider time, ILogger log)
 {
-    private const int MaxJobsOfKind = 4;
+    private const int MaxPerKind = 4;
     private const int MaxSources = 3;
 
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(250);
@@ -35,12 +35,12 @@ internal sealed partial class ImageLoop(
 
     public async Task RunAsync(CancellationToken ct)
     {
-        // A finished job stays while it is wanted or pauses, so that it is not repeated at once or out of turn.
+        // A finished job is kept while it is still needed or backing off, so it is not repeated early or out of order.
         var jobs = new Dictionary<Job, Attempt>();
         try
         {
             await new WatchLoop("images", store, time, log) { Debounce = ScanInterval }
-                .RunAsync(life => StepAsync(jobs, life), ct);
+                .RunAsync(token => StepAsync(jobs, token), ct);
         }
         finally
         {
@@ -80,7 +80,7 @@ internal sealed partial class ImageLoop(
         {
             var running = jobs.Count(pair => pair.Key.IsCopy == kind.Key && !pair.Value.Work.IsCompleted);
             var due = kind.Where(job => !jobs.TryGetValue(job, out var last) || IsDue(job, last))
-                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxJobsOfKind - running).ToList();
+                .OrderBy(job => jobs.GetValueOrDefault(job)?.EndedAt).Take(MaxPerKind - running).ToList();
             foreach (var job in due)
             {
                 var attempt = jobs[job] = new Attempt();

@@ -55,7 +55,7 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
             ct);
 
     /// <summary>Relays the layers that the target lacks, because workers have no listener.</summary>
-    /// <param name="image">as the source knows it</param>
+    /// <param name="image">the image's name on the source</param>
     public async Task<ImageReply> CopyAsync(
         NodeId source, string image, NodeId target, ImageStreamRequest import, CancellationToken ct)
     {
@@ -93,7 +93,7 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
         return await ReadLastReplyAsync(target, ct);
     }
 
-    /// <exception cref="IOException">the read took longer</exception>
+    /// <exception cref="IOException">the read timed out</exception>
     private async Task<T> WithinAsync<T>(TimeSpan limit, Func<CancellationToken, Task<T>> read, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(limit, time);

@@ -25,13 +25,13 @@ internal sealed class RemoteDataPathProbe(INodeStreams streams, TimeProvider tim
     private async Task<DataPathReport?> TryProbeAsync(NodeId prober, ImmutableArray<int> nodes, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(Timeout, time);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         try
         {
             var request = new DataPathStreamRequest { Nodes = nodes };
-            await using var stream = await streams.OpenAsync(prober, request, life.Token);
-            await stream.CompleteWritesAsync(life.Token);
-            return await FrameStream.ReadFrameAsync<DataPathReport>(stream, DataPathReport.MaxBytes, life.Token);
+            await using var stream = await streams.OpenAsync(prober, request, lifetime.Token);
+            await stream.CompleteWritesAsync(lifetime.Token);
+            return await FrameStream.ReadFrameAsync<DataPathReport>(stream, DataPathReport.MaxBytes, lifetime.Token);
         }
         catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
             || (e is OperationCanceledException && !ct.IsCancellationRequested))

@@ -14,9 +14,9 @@ internal sealed class CanaryLoop(
     private readonly WatchLoop _loop = new("canaries", store, time, log) { Debounce = TimeSpan.FromMilliseconds(250) };
     private Dictionary<UpdateKey, CanaryEvidence> _evidence = [];
 
-    public Task RunAsync(CancellationToken ct) => _loop.RunAsync(async life =>
+    public Task RunAsync(CancellationToken ct) => _loop.RunAsync(async token =>
     {
-        if (await StepAsync(life))
+        if (await StepAsync(token))
             return new(TrafficPoll.Interval(store.Current));
         // An update that waits for a job continues without a change of its service.
         return FeatureIndex.WithCanary(store.Current).Any(CanaryAnalysis.Applies) ? new(OnChange: _ => true) : Idle;

@@ -9,7 +9,7 @@ internal static class TrafficPoll
     private const int MaxStreams = 256;
 
     /// <summary>Covers a slow proxy and the second that a node may need for its first rate.</summary>
-    private static readonly TimeSpan NodeLimit = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan NodeTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IntervalPerNode = TimeSpan.FromMilliseconds(10);
@@ -30,17 +30,17 @@ internal static class TrafficPoll
     {
         var gate = new Lock();
         var options = new ParallelOptions { MaxDegreeOfParallelism = MaxStreams, CancellationToken = ct };
-        return Parallel.ForEachAsync(NodesOf(state), options, async (node, life) =>
+        return Parallel.ForEachAsync(NodesOf(state), options, async (node, token) =>
         {
-            var traffic = node.IsDown ? new() { Error = "it is down" } : await ReadAsync(node.Id, life);
+            var traffic = node.IsDown ? new() { Error = "it is down" } : await ReadAsync(node.Id, token);
             lock (gate)
                 add(node, traffic);
         });
 
-        async Task<NodeTraffic> ReadAsync(NodeId node, CancellationToken life)
+        async Task<NodeTraffic> ReadAsync(NodeId node, CancellationToken token)
         {
-            using var timeout = new CancellationTokenSource(NodeLimit, time);
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(life, timeout.Token);
+            using var timeout = new CancellationTokenSource(NodeTimeout, time);
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
             try
             {
                 await using var stream = await streams.OpenAsync(node, request, limit.Token);
@@ -50,9 +50,9 @@ internal static class TrafficPoll
                 await FrameStream.ReadFrameAsync<NodeTraffic>(stream, 0, limit.Token);
                 return traffic ?? new() { Error = "it sent no counters" };
             }
-            catch (OperationCanceledException) when (!life.IsCancellationRequested)
+            catch (OperationCanceledException) when (!token.IsCancellationRequested)
             {
-                return new() { Error = $"it did not respond within {NodeLimit.TotalSeconds:0} s" };
+                return new() { Error = $"it did not respond within {NodeTimeout.TotalSeconds:0} s" };
             }
             catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException)
             {

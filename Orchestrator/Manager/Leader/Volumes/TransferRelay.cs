@@ -8,10 +8,10 @@ namespace Orchestrator.Manager.Leader.Volumes;
 /// <summary>One node's end of a transfer.</summary>
 internal sealed record TransferEnd(NodeId Node, string Hostname, VolumeTransferStreamRequest Request);
 
-/// <summary>The manager's side of one attempt: it opens both streams, and relays their data in each step.</summary>
+/// <summary>One attempt at a volume transfer: opens streams to both nodes, and relays the data of each step.</summary>
 internal sealed class TransferRelay : IAsyncDisposable
 {
-    private readonly CancellationTokenSource _life = new();
+    private readonly CancellationTokenSource _lifetime = new();
     private readonly Channel<VolumeFrameKind> _commands = Channel.CreateBounded<VolumeFrameKind>(1);
     private readonly Lock _lock = new();
     private readonly TimeProvider _clock;
@@ -28,7 +28,7 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     public TransferStatus Status => _status;
 
-    /// <summary>Only while the transfer is not busy.</summary>
+    /// <summary>Call only while the transfer is not busy.</summary>
     public void Send(TransferCommand command)
     {
         Change(status => status.Beginning(command, _clock.GetUtcNow()));
@@ -42,19 +42,19 @@ internal sealed class TransferRelay : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _life.CancelAsync();
+        await _lifetime.CancelAsync();
         await _work;
-        _life.Dispose();
+        _lifetime.Dispose();
     }
 
     private async Task RunAsync(INodeStreams streams, TransferEnd source, TransferEnd target)
     {
         await GuardAsync(source, async () =>
         {
-            await using var sender = await streams.OpenAsync(source.Node, source.Request, _life.Token);
+            await using var sender = await streams.OpenAsync(source.Node, source.Request, _lifetime.Token);
             await GuardAsync(target, async () =>
             {
-                await using var receiver = await streams.OpenAsync(target.Node, target.Request, _life.Token);
+                await using var receiver = await streams.OpenAsync(target.Node, target.Request, _lifetime.Token);
                 await RunStepsAsync(new(source, sender), new(target, receiver));
             });
         });
@@ -65,11 +65,11 @@ internal sealed class TransferRelay : IAsyncDisposable
     {
         var size = await RelayAsync(sender, receiver);
         Change(status => status with { TotalBytes = status.Bytes, Bytes = 0 });
-        while (!_life.IsCancellationRequested)
+        while (!_lifetime.IsCancellationRequested)
         {
             Change(status => status with { IsBusy = false });
             _stepEnded();
-            var command = await _commands.Reader.ReadAsync(_life.Token);
+            var command = await _commands.Reader.ReadAsync(_lifetime.Token);
             await WriteAsync(command == VolumeFrameKind.Start ? receiver : sender, size with { Kind = command });
             await RelayAsync(sender, receiver);
         }
@@ -93,12 +93,12 @@ internal sealed class TransferRelay : IAsyncDisposable
     {
         for (var isDone = false; !isDone;)
         {
-            var frame = await from.Frames.ReadAsync(_life.Token);
+            var frame = await from.Frames.ReadAsync(_lifetime.Token);
             Change(status => status with { ActiveAt = _clock.GetUtcNow() });
             isDone = frame.Kind is not (VolumeFrameKind.Data or VolumeFrameKind.Progress);
             if (frame.Kind == VolumeFrameKind.Data)
                 await GuardAsync(
-                    to.End, () => to.Stream.WriteAsync(from.Frames.TakeEncodedData(), _life.Token).AsTask());
+                    to.End, () => to.Stream.WriteAsync(from.Frames.TakeEncodedData(), _lifetime.Token).AsTask());
             else if (frame.Kind is VolumeFrameKind.Progress or VolumeFrameKind.Done)
                 report(frame);
             else
@@ -108,7 +108,7 @@ internal sealed class TransferRelay : IAsyncDisposable
     });
 
     private Task WriteAsync(Peer to, VolumeTransferFrame frame) =>
-        GuardAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _life.Token).AsTask());
+        GuardAsync(to.End, () => FrameStream.WriteFrameAsync(to.Stream, frame, _lifetime.Token).AsTask());
 
     private async Task GuardAsync(TransferEnd end, Func<Task> run)
     {
@@ -126,12 +126,12 @@ internal sealed class TransferRelay : IAsyncDisposable
         }
     }
 
-    /// <summary>Keeps the first error, and ends everything else.</summary>
+    /// <summary>Records the first error, and cancels the transfer.</summary>
     private Task FailAsync(TransferEnd end, string error, bool isFatal)
     {
         Change(status =>
             status.Error is null ? status with { Error = error, FailedNode = end.Node, IsFatal = isFatal } : status);
-        return _life.CancelAsync();
+        return _lifetime.CancelAsync();
     }
 
     private void Change(Func<TransferStatus, TransferStatus> change)

@@ -11,7 +11,7 @@ internal static class EventSink
     public static async Task<HookAnswer> SendAsync(
         HookContext context, string name, HookMessage message, CancellationToken ct)
     {
-        if (context.Store.Current.PluginsFor(ExtensionPoints.Events).FirstOrDefault(one => one.Name == name)
+        if (context.Store.Current.PluginsFor(ExtensionPoints.Events).FirstOrDefault(enabled => enabled.Name == name)
             is not { } plugin)
             return HookAnswer.Outage($"plugin {name} is not enabled for events");
         try

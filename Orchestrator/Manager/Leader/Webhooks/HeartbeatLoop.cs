@@ -4,12 +4,12 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>Calls outside monitors, which raise an alarm when the calls stop. Runs on the leader.</summary>
+/// <summary>Sends heartbeats to external monitors, which alert when they stop. Runs on the leader.</summary>
 internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
 {
     private static readonly TableSet Inputs = new(Table.Hooks);
 
-    /// <summary>For a call that has failed. One lost request should not raise an alarm.</summary>
+    /// <summary>Retries a failed call early, so that one lost request does not raise an alert.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<HookId, Task> _loops = [];
@@ -39,7 +39,7 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
         return new(OnChange: Inputs.IsAffectedBy, OnEnd: _loops.Values);
     }
 
-    /// <summary>Until the webhook is removed.</summary>
+    /// <summary>Runs until the webhook is removed.</summary>
     private async Task CallAsync(Hook hook, TimeSpan interval, CancellationToken ct)
     {
         while (context.Store.Current.Hooks.ContainsKey(hook.Key))
@@ -82,7 +82,7 @@ internal sealed partial class HeartbeatLoop(HookContext context, ILogger logger)
     {
         try
         {
-            await context.Proposer.ReadBarrierAsync(ct); // a leader without a quorum must fall silent
+            await context.Proposer.ReadBarrierAsync(ct); // a leader without a quorum must send no heartbeat
         }
         catch (ProposalException e)
         {

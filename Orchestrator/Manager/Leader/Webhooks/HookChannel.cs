@@ -11,18 +11,18 @@ internal sealed class HookChannel(HookContext context) : IAsyncDisposable
     public static Func<ClusterEvent, bool> FilterOf(Hook hook)
     {
         var filter = new EventFilter(FilterSet.OfPairs(hook.Filters), tasks: true);
-        return one => hook.Events.Any(pattern => EventPattern.Fits(pattern, one))
-            && (hook.Filters.IsEmpty || filter.Fits(EventMapper.Write(one)));
+        return evt => hook.Events.Any(pattern => EventPattern.Fits(pattern, evt))
+            && (hook.Filters.IsEmpty || filter.Fits(EventMapper.Write(evt)));
     }
 
-    public Task<HookAnswer> SendAsync(Hook hook, ClusterEvent one, ClusterId cluster, CancellationToken ct) =>
+    public Task<HookAnswer> SendAsync(Hook hook, ClusterEvent evt, ClusterId cluster, CancellationToken ct) =>
         hook.Target switch
         {
-            HookTarget.Http => context.Sender.SendAsync(hook, HookMessage.Of(one, cluster), ct),
-            HookTarget.Slack => context.Sender.SendAsync(hook, SlackMessage.Of(one), ct),
+            HookTarget.Http => context.Sender.SendAsync(hook, HookMessage.Of(evt, cluster), ct),
+            HookTarget.Slack => context.Sender.SendAsync(hook, SlackMessage.Of(evt), ct),
             // A hook's URL and settings never change.
-            HookTarget.Nats => (_nats ??= new(hook, context.Sender, context.Time)).PublishAsync(one, cluster, ct),
-            HookTarget.Plugin => EventSink.SendAsync(context, hook.PluginName, HookMessage.Of(one, cluster), ct),
+            HookTarget.Nats => (_nats ??= new(hook, context.Sender, context.Time)).PublishAsync(evt, cluster, ct),
+            HookTarget.Plugin => EventSink.SendAsync(context, hook.PluginName, HookMessage.Of(evt, cluster), ct),
         };
 
     public ValueTask DisposeAsync() => _nats?.DisposeAsync() ?? ValueTask.CompletedTask;

@@ -8,8 +8,8 @@ namespace Orchestrator.Manager.Leader.Webhooks;
 /// </summary>
 internal sealed class HookLoop(HookContext context, ILogger logger)
 {
-    private readonly SortedDictionary<string, HookLine> _lines = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Task> _turns = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, WebhookWorker> _workers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task> _batches = new(StringComparer.Ordinal);
 
     public async Task RunAsync(CancellationToken ct)
     {
@@ -19,50 +19,50 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
         }
         finally
         {
-            // A line must not be disposed during its turn.
-            await Task.WhenAll(_turns.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await Task.WhenAll(_lines.Values.Select(line => line.DisposeAsync().AsTask()));
+            // A worker must not be disposed during its batch.
+            await Task.WhenAll(_batches.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(_workers.Values.Select(worker => worker.DisposeAsync().AsTask()));
         }
     }
 
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
-        await EndTurnsAsync();
+        await CollectBatchesAsync();
         var state = context.Store.Current;
         await CloseRemovedAsync(state);
-        BeginTurns(state, ct);
-        var due = _lines.Where(line => !_turns.ContainsKey(line.Key)).Select(line => line.Value.Due).Min();
+        StartBatches(state, ct);
+        var due = _workers.Where(worker => !_batches.ContainsKey(worker.Key)).Select(worker => worker.Value.Due).Min();
         return new(
-            due - context.Time.GetUtcNow(), change => _lines.Count > 0 || !change.Snapshot.Hooks.IsEmpty,
-            _turns.Values);
+            due - context.Time.GetUtcNow(), change => _workers.Count > 0 || !change.Snapshot.Hooks.IsEmpty,
+            _batches.Values);
     }
 
-    private async Task EndTurnsAsync()
+    private async Task CollectBatchesAsync()
     {
-        foreach (var (id, turn) in _turns.Where(turn => turn.Value.IsCompleted).ToArray())
+        foreach (var (id, batch) in _batches.Where(batch => batch.Value.IsCompleted).ToArray())
         {
-            _turns.Remove(id);
-            await turn;
+            _batches.Remove(id);
+            await batch;
         }
     }
 
     private async Task CloseRemovedAsync(StateSnapshot state)
     {
-        foreach (var (id, line) in _lines.Where(line => !state.Hooks.ContainsKey(line.Key)).ToArray())
-            if (!_turns.ContainsKey(id) && _lines.Remove(id))
-                await line.DisposeAsync();
+        foreach (var (id, worker) in _workers.Where(worker => !state.Hooks.ContainsKey(worker.Key)).ToArray())
+            if (!_batches.ContainsKey(id) && _workers.Remove(id))
+                await worker.DisposeAsync();
     }
 
-    private void BeginTurns(StateSnapshot state, CancellationToken ct)
+    private void StartBatches(StateSnapshot state, CancellationToken ct)
     {
         foreach (var hook in state.Hooks.Values)
         {
-            if (hook.Heartbeat is not null || _turns.ContainsKey(hook.Key))
+            if (hook.Heartbeat is not null || _batches.ContainsKey(hook.Key))
                 continue;
-            if (!_lines.TryGetValue(hook.Key, out var line))
-                _lines[hook.Key] = line = new HookLine(context);
-            if (line.HasWork(hook, state))
-                _turns[hook.Key] = line.TakeTurnAsync(hook, state, ct);
+            if (!_workers.TryGetValue(hook.Key, out var worker))
+                _workers[hook.Key] = worker = new WebhookWorker(context);
+            if (worker.HasWork(hook, state))
+                _batches[hook.Key] = worker.TakeTurnAsync(hook, state, ct);
         }
     }
 }

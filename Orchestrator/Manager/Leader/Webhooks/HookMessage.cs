@@ -11,18 +11,18 @@ internal sealed record HookMessage(string Id, byte[] Body)
     public const string ContentType = "application/cloudevents+json";
 
     /// <param name="id">by default the event's cursor</param>
-    public static HookMessage Of(ClusterEvent one, ClusterId cluster, string? id = null)
+    public static HookMessage Of(ClusterEvent evt, ClusterId cluster, string? id = null)
     {
-        var isGap = one.Type == EventMapper.Daemon;
-        var data = isGap ? EventMapper.Gap(one.At) : EventMapper.Write(one);
-        id ??= isGap ? $"until-{one.Place}" : $"{one.Place}";
+        var isGap = evt.Type == EventMapper.Daemon;
+        var data = isGap ? EventMapper.Gap(evt.At) : EventMapper.Write(evt);
+        id ??= isGap ? $"until-{evt.Place}" : $"{evt.Place}";
         return new HookMessage(id, JsonSerializer.SerializeToUtf8Bytes(new CloudEventDto
         {
             Id = id,
             Source = $"/swarmnet/{cluster}",
-            Type = $"swarmnet.{one.Type}.{one.Action}",
-            Subject = one.Attributes.GetValueOrDefault("name", one.Subject),
-            Time = one.At,
+            Type = $"swarmnet.{evt.Type}.{evt.Action}",
+            Subject = evt.Attributes.GetValueOrDefault("name", evt.Subject),
+            Time = evt.At,
             Data = data,
         }, WireJson.Default.CloudEventDto));
     }

@@ -194,7 +194,7 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>
     /// Progress past skipped events is written lazily, but before the log drops events that the next leader needs.
     /// </summary>
-    public bool IsFarBehind(HookProgress written) => log.FirstBehind(written.Done) is { } first
+    public bool LagsTooFar(HookProgress written) => log.FirstBehind(written.Done) is { } first
         && (log.CountBehind(written.Done) > MaxUnwritten || log.NewestAt - first.At > MaxUnwrittenAge);
 
     private static HookStep Send(HookProgress progress, HookReason reason, ClusterEvent item) =>

@@ -23,8 +23,8 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     // Separate pools: a restricted webhook must not reuse a connection to a local address.
-    private readonly HttpMessageInvoker _outside = Open(name => OutsideAsync(name, managers));
-    private readonly HttpMessageInvoker _anywhere = Open(name => Dns.GetHostAddressesAsync(name));
+    private readonly HttpMessageInvoker _external = Open(name => ResolveAsync(name, managers));
+    private readonly HttpMessageInvoker _unrestricted = Open(name => Dns.GetHostAddressesAsync(name));
 
     public static HookSender ForGroup(RaftNode node, TimeProvider time) => new(
         () => node.Status.Membership.Members
@@ -70,13 +70,13 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
     /// <exception cref="IOException">the host has only restricted addresses</exception>
     /// <exception cref="SocketException">the host is unknown or unreachable</exception>
     public Task<Socket> ConnectAsync(Hook hook, DnsEndPoint server, CancellationToken ct) => ConnectAsync(
-        hook.AllowsLocal ? Dns.GetHostAddressesAsync(server.Host, ct) : OutsideAsync(server.Host, managers),
+        hook.AllowsLocal ? Dns.GetHostAddressesAsync(server.Host, ct) : ResolveAsync(server.Host, managers),
         server.Port, ct);
 
     public void Dispose()
     {
-        _outside.Dispose();
-        _anywhere.Dispose();
+        _external.Dispose();
+        _unrestricted.Dispose();
     }
 
     private async Task<HttpResponseMessage> PostAsync(Hook hook, HookMessage message, CancellationToken ct)
@@ -86,7 +86,7 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
             using var request = RequestOf(hook, message);
             try
             {
-                return await (hook.AllowsLocal ? _anywhere : _outside).SendAsync(request, ct);
+                return await (hook.AllowsLocal ? _unrestricted : _external).SendAsync(request, ct);
             }
             catch (HttpRequestException e) when (isFirst
                 && e.HttpRequestError is HttpRequestError.Unknown or HttpRequestError.ResponseEnded)
@@ -146,16 +146,16 @@ internal sealed class HookSender(Func<IEnumerable<IPAddress>> managers, TimeProv
     }
 
     /// <exception cref="IOException">the name resolves only to restricted addresses</exception>
-    private static async Task<IPAddress[]> OutsideAsync(string name, Func<IEnumerable<IPAddress>> managers)
+    private static async Task<IPAddress[]> ResolveAsync(string name, Func<IEnumerable<IPAddress>> managers)
     {
         var found = await Dns.GetHostAddressesAsync(name);
-        IPAddress[] own = [.. managers(), .. OfThisHost()];
-        var outside = found.Where(address => LocalAddresses.KindOf(address, own) is null).ToArray();
-        return outside.Length > 0 || found is not [var first, ..] ? outside : throw new IOException(
+        IPAddress[] own = [.. managers(), .. HostAddresses()];
+        var external = found.Where(address => LocalAddresses.KindOf(address, own) is null).ToArray();
+        return external.Length > 0 || found is not [var first, ..] ? external : throw new IOException(
             $"{first} is {LocalAddresses.KindOf(first, own)}: only a webhook created with --allow-local may "
             + "connect to it");
     }
 
-    private static IEnumerable<IPAddress> OfThisHost() => NetworkInterface.GetAllNetworkInterfaces()
+    private static IEnumerable<IPAddress> HostAddresses() => NetworkInterface.GetAllNetworkInterfaces()
         .SelectMany(device => device.GetIPProperties().UnicastAddresses).Select(address => address.Address);
 }

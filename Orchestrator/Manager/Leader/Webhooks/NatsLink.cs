@@ -54,13 +54,13 @@ internal sealed class NatsLink : IAsyncDisposable
     /// <exception cref="OperationCanceledException">also as soon as there is a <see cref="Failure"/></exception>
     public async Task<byte[]?> RequestAsync(string subject, string id, byte[] body, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var headers = new NatsHeaders { ["Nats-Msg-Id"] = id, ["Content-Type"] = HookMessage.ContentType };
         var bytes = NatsRawSerializer<byte[]>.Default;
-        var reply = _connection.RequestAsync(subject, body, headers, bytes, bytes, cancellationToken: life.Token)
-            .AsTask().WaitAsync(life.Token);
+        var reply = _connection.RequestAsync(subject, body, headers, bytes, bytes, cancellationToken: lifetime.Token)
+            .AsTask().WaitAsync(lifetime.Token);
         if (await Task.WhenAny(reply, _failed.Task) != reply)
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
         return (await reply).Data;
     }
 

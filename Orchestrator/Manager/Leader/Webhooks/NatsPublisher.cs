@@ -20,24 +20,24 @@ internal sealed class NatsPublisher(Hook hook, HookSender sender, TimeProvider t
     private NatsLink? _link;
     private int _current;
 
-    public async Task<HookAnswer> PublishAsync(ClusterEvent one, ClusterId cluster, CancellationToken ct)
+    public async Task<HookAnswer> PublishAsync(ClusterEvent evt, ClusterId cluster, CancellationToken ct)
     {
-        var message = HookMessage.Of(one, cluster);
-        var subject = $"{hook.Nats!.Subject}.{one.Type}.{one.Action}";
+        var message = HookMessage.Of(evt, cluster);
+        var subject = $"{hook.Nats!.Subject}.{evt.Type}.{evt.Action}";
         // Several webhooks may share a stream, and a cluster that is restored from a backup reuses cursors.
-        var id = $"{hook.Id}:{message.Id}:{one.At.ToUnixTimeMilliseconds()}";
+        var id = $"{hook.Id}:{message.Id}:{evt.At.ToUnixTimeMilliseconds()}";
         if (_link is { IsOpen: false })
             await DisposeAsync();
         if (_link is null && await ConnectAsync(ct) is { } failure)
             return HookAnswer.Outage(failure);
-        var answer = await RequestAsync(subject, id, message.Body, ct);
-        if (answer.IsOutage)
+        var result = await RequestAsync(subject, id, message.Body, ct);
+        if (result.IsOutage)
         {
             // This server may be cut off from the stream.
             await DisposeAsync();
             _current = (_current + 1) % _servers.Length;
         }
-        return answer;
+        return result;
     }
 
     /// <summary>Closes the connection. The next publish opens another.</summary>

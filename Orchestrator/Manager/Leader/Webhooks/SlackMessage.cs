@@ -11,21 +11,21 @@ internal static class SlackMessage
 {
     public const string ContentType = "application/json";
 
-    /// <summary>After escaping. Slack splits a text of more than 4000 characters into several messages.</summary>
+    /// <summary>The limit after escaping. Slack splits a text of over 4000 characters into several messages.</summary>
     public const int MaxText = 3000;
 
-    /// <summary>So that one long error leaves room for the other attributes.</summary>
+    /// <summary>Leaves room for the other attributes after one long error.</summary>
     private const int MaxLine = 1000;
 
     private const int MaxErrorCode = 64;
 
-    public static HookMessage Of(ClusterEvent one)
+    public static HookMessage Of(ClusterEvent entry)
     {
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body))
         {
             json.WriteStartObject();
-            json.WriteString("text", TextOf(one));
+            json.WriteString("text", TextOf(entry));
             // Names and errors come from users: they must not format, mention or embed anything.
             json.WriteBoolean("mrkdwn", false);
             json.WriteString("parse", "none");
@@ -33,7 +33,7 @@ internal static class SlackMessage
             json.WriteBoolean("unfurl_media", false);
             json.WriteEndObject();
         }
-        return new HookMessage($"{one.Place}", body.WrittenSpan.ToArray());
+        return new HookMessage($"{entry.Place}", body.WrittenSpan.ToArray());
     }
 
     /// <summary>Slack names the cause in the body, such as <c>channel_is_archived</c>.</summary>
@@ -47,15 +47,15 @@ internal static class SlackMessage
         return length < buffer.Length && code.All(letter => letter is (>= 'a' and <= 'z') or '_') ? code : "";
     }
 
-    private static string TextOf(ClusterEvent one)
+    private static string TextOf(ClusterEvent entry)
     {
-        var attributes = one.Type == EventMapper.Daemon
-            ? EventMapper.Gap(one.At).Actor.Attributes
-            : one.Attributes;
+        var attributes = entry.Type == EventMapper.Daemon
+            ? EventMapper.Gap(entry.At).Actor.Attributes
+            : entry.Attributes;
         string[] lines =
         [
-            $"{one.Type} {one.Action}: {one.Attributes.GetValueOrDefault("name", one.Subject)}",
-            string.Create(CultureInfo.InvariantCulture, $"time: {one.At.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}"),
+            $"{entry.Type} {entry.Action}: {entry.Attributes.GetValueOrDefault("name", entry.Subject)}",
+            string.Create(CultureInfo.InvariantCulture, $"time: {entry.At.UtcDateTime:yyyy-MM-dd'T'HH:mm:ss'Z'}"),
             .. attributes.Where(pair => pair.Key != "name").Select(pair => $"{pair.Key}: {pair.Value}"),
         ];
         var text = new StringBuilder();

@@ -28,13 +28,13 @@ public sealed class LogBroker
     internal int OpenParts => _pending.Count;
 
     /// <summary>
-    /// The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Leaving early cancels
-    /// the agents' requests.
+    /// Returns the tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap. Ending the
+    /// enumeration early cancels the agents' requests.
     /// </summary>
     /// <param name="tasks">the tasks by the node they run on</param>
     public IAsyncEnumerable<LogLine> ReadAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, CancellationToken ct) =>
-        LogMerge.ReadAsync(tasks, options.Follow, (log, life) => ReadNodeAsync(log, options, life), _context.Time, ct);
+        LogMerge.ReadAsync(tasks, options.Follow, (log, stop) => ReadNodeAsync(log, options, stop), _context.Time, ct);
 
     /// <summary>Serves the upload that an agent opens for a request. Only one upload is accepted.</summary>
     /// <returns>false when this node has no such request</returns>
@@ -44,11 +44,11 @@ public sealed class LogBroker
         if (!_pending.TryGetValue(requestId, out var pending) || pending.Log.Node != node
             || !pending.Opened.TrySetResult())
             return false;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, pending.Life);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, pending.Life);
         var isComplete = false;
         try
         {
-            isComplete = await pending.Log.ReceiveAsync(input, either.Token);
+            isComplete = await pending.Log.ReceiveAsync(input, linked.Token);
             return true;
         }
         finally
@@ -57,19 +57,19 @@ public sealed class LogBroker
         }
     }
 
-    private async Task<string> ReadNodeAsync(NodeLog log, LogOptions options, CancellationToken life)
+    private async Task<string> ReadNodeAsync(NodeLog log, LogOptions options, CancellationToken stop)
     {
         var id = _context.Ids.Next();
-        var pending = _pending[id] = new PendingLog(log, life);
-        var missing = NodeLog.Truncated;
+        var pending = _pending[id] = new PendingLog(log, stop);
+        var gapReason = NodeLog.Truncated;
         try
         {
-            return missing = await RequestAsync(id, pending, options);
+            return gapReason = await RequestAsync(id, pending, options);
         }
         finally
         {
             _pending.TryRemove(id, out _);
-            if (missing.Length > 0)
+            if (gapReason.Length > 0)
                 _sessions.Find(log.Node)?.TrySend(new LogCancel { RequestId = id });
         }
     }
@@ -77,20 +77,20 @@ public sealed class LogBroker
     /// <returns>why the log is incomplete; empty when it is complete</returns>
     private async Task<string> RequestAsync(string id, PendingLog pending, LogOptions options)
     {
-        var (log, life) = pending;
+        var (log, stop) = pending;
         var mayConnect = _context.Store.Current.Node(log.Node) is { IsDown: false };
-        var session = await _sessions.FindAsync(log.Node, mayConnect ? SessionTimeout : TimeSpan.Zero, life);
+        var session = await _sessions.FindAsync(log.Node, mayConnect ? SessionTimeout : TimeSpan.Zero, stop);
         var request = new LogRequest { RequestId = id, Tasks = log.Tasks, Options = options };
         if (session is null || !session.TrySend(request))
             return Unavailable;
-        using var timer = CancellationTokenSource.CreateLinkedTokenSource(life);
+        using var timer = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var first = await Task.WhenAny(
             pending.Opened.Task, session.Closed, Task.Delay(ResponseTimeout, _context.Time, timer.Token));
         await timer.CancelAsync();
-        life.ThrowIfCancellationRequested();
+        stop.ThrowIfCancellationRequested();
         if (pending.Opened.TrySetCanceled(CancellationToken.None))
             return first == session.Closed ? Unavailable : "its node is not responding";
-        return await pending.Done.Task.WaitAsync(life) ? "" : NodeLog.Truncated;
+        return await pending.Done.Task.WaitAsync(stop) ? "" : NodeLog.Truncated;
     }
 
     private sealed record PendingLog(NodeLog Log, CancellationToken Life)

@@ -11,23 +11,23 @@ internal static class LogMerge
     /// <summary>Lines buffered for each node; beyond that its agent waits for the reader.</summary>
     private const int BufferedLines = 64;
 
-    /// <summary>How long a silent node holds up the others, since its lines may be older.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    /// <summary>How long the merge waits for a node that sends nothing, since its next line may be older.</summary>
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
 
-    /// <summary>A followed node may stay silent indefinitely.</summary>
-    private static readonly TimeSpan FollowPatience = TimeSpan.FromMilliseconds(500);
+    /// <summary>Shorter, because a node may send nothing indefinitely while its log is followed.</summary>
+    private static readonly TimeSpan MaxFollowWait = TimeSpan.FromMilliseconds(500);
 
-    /// <param name="read">fills a node's part, and returns why it is incomplete, or an empty string</param>
+    /// <param name="read">reads one node's lines, and returns why they are incomplete, or an empty string</param>
     public static async IAsyncEnumerable<LogLine> ReadAsync(
         ILookup<NodeId, TaskId> tasks, bool follow, Func<NodeLog, CancellationToken, Task<string>> read,
         TimeProvider time, [EnumeratorCancellation] CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
         NodeLog[] logs =
             [.. tasks.Select(node => new NodeLog(node.Key, [.. node], Channel.CreateBounded<LogLine>(BufferedLines)))];
-        var reading = Task.WhenAll(logs.Select(log => log.Lines.Writer.EndWithAsync(FillAsync(log, life.Token))));
+        var reading = Task.WhenAll(logs.Select(log => log.Lines.Writer.EndWithAsync(FillAsync(log, lifetime.Token))));
         var merge = new TimeMerge<LogLine>(
-            line => line.Timestamp, follow ? FollowPatience : Patience, follow ? time.GetUtcNow() : null, time);
+            line => line.Timestamp, follow ? MaxFollowWait : MaxWait, follow ? time.GetUtcNow() : null, time);
         try
         {
             await foreach (var line in merge.ReadAsync([.. logs.Select(log => log.Lines.Reader)], ct))
@@ -35,7 +35,7 @@ internal static class LogMerge
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await reading;
         }
 

@@ -14,8 +14,8 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
     private readonly ClusterConnector _connector = ClusterConnector.ForNode(identity, time);
 
     /// <summary>
-    /// As <see cref="LogBroker.ReadAsync"/>; when the leader is lost meanwhile, the last line is one of
-    /// <see cref="LogStream.System"/> that says so.
+    /// Like <see cref="LogBroker.ReadAsync"/>. If the leader is lost meanwhile, a final line of
+    /// <see cref="LogStream.System"/> reports that.
     /// </summary>
     /// <param name="tasks">the tasks by the node they run on</param>
     public async IAsyncEnumerable<LogLine> ReadAsync(
@@ -60,10 +60,10 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
             Options = options,
         };
         using var limit = new CancellationTokenSource(ResponseTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
-            _lines = await PostAsync(RecordSerializer.Serialize(request), either.Token);
+            _lines = await PostAsync(RecordSerializer.Serialize(request), linked.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -75,7 +75,7 @@ internal sealed class LogRelayCall(string leader, ClusterConnector connector, Ti
         }
     }
 
-    /// <returns>null at the end, and when the rest is <see cref="Missing"/></returns>
+    /// <returns>null at the end, and after a failure, which sets <see cref="Missing"/></returns>
     public async Task<LogLine?> NextAsync(CancellationToken ct)
     {
         if (_lines is null)

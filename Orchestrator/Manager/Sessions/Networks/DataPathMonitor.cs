@@ -3,8 +3,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Manager.Sessions.Networks;
 
 /// <summary>
-/// Records whether a node that is down still carries traffic. <see cref="ServiceRoutes"/> keeps a service's last tasks
-/// on such a node in the load balancer, and the names and routes of its tasks with data.
+/// Records whether a node that is down still forwards traffic. If so, <see cref="ServiceRoutes"/> keeps a service's
+/// last tasks on that node in the load balancer, and keeps the DNS names and routes of the node's stateful tasks.
 /// </summary>
 internal sealed class DataPathMonitor(DispatchingContext context, NodeWriter writer)
 {

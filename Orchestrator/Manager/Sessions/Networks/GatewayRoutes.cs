@@ -25,7 +25,7 @@ internal sealed record GatewayRoutes
     /// <summary>The nodes that receive no routes and no certificates.</summary>
     public ImmutableHashSet<NodeId> Excluded { get; private init; } = [];
 
-    /// <summary>Service ids by an element of <see cref="InputsOf"/> followed by the id.</summary>
+    /// <summary>A reverse index. Each key is an element of <see cref="InputsOf"/> followed by a service id.</summary>
     private SortedMap<string> Dependents { get; init; } = SortedMap<string>.Empty;
 
     /// <summary>Index keys for the stored objects from which the service's routes are derived.</summary>

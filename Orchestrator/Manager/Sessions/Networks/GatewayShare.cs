@@ -4,10 +4,10 @@ namespace Orchestrator.Manager.Sessions.Networks;
 internal static class GatewayShare
 {
     /// <inheritdoc cref="NetworkDiff.Between"/>
-    public static NetworkSet For(NodeId node, RouteView told, RouteView now)
+    public static NetworkSet For(NodeId node, RouteView sent, RouteView now)
     {
-        var set = NetworkDiff.Between(told, now);
-        var wasExcluded = told.Routes.Gateway.Excluded.Contains(node);
+        var set = NetworkDiff.Between(sent, now);
+        var wasExcluded = sent.Routes.Gateway.Excluded.Contains(node);
         var isExcluded = now.Routes.Gateway.Excluded.Contains(node);
         if (wasExcluded != isExcluded)
         {
@@ -20,7 +20,7 @@ internal static class GatewayShare
         {
             Services = [.. set.Services.Select(WithoutDomains)],
             Certificates = [],
-            GoneCertificates = wasExcluded ? [] : [.. told.Routes.Gateway.Certificates.Keys],
+            GoneCertificates = wasExcluded ? [] : [.. sent.Routes.Gateway.Certificates.Keys],
         };
     }
 

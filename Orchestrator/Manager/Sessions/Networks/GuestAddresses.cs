@@ -6,7 +6,7 @@ using Orchestrator.Core.Transport;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Allocates addresses on attachable networks to standalone containers.</summary>
+/// <summary>Allocates addresses on attachable networks to standalone containers, which are called guests.</summary>
 internal sealed partial class GuestAddresses(DispatchingContext context, ILogger logger)
 {
     private const int MaxAttempts = 20;
@@ -36,7 +36,7 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
                 if (known.NodeId != node || known.Address.Network != network.Id)
                     throw Refused(
                         StatusCodes.Status409Conflict, $"endpoint {endpoint} already belongs to another container");
-                if (await TryNameAsync(state, known, request.Names, ct))
+                if (await TrySetNamesAsync(state, known, request.Names, ct))
                     return Assigned(network, known.Address);
                 continue;
             }
@@ -86,7 +86,7 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
         }
     }
 
-    /// <summary>Pure.</summary>
+    /// <summary>The deletions of the containers on such nodes. Pure.</summary>
     internal static ImmutableArray<Change> Lost(StateSnapshot state, DateTimeOffset now) =>
     [
         .. state.Containers.Values
@@ -96,7 +96,7 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
     ];
 
     /// <returns>false when the container has changed meanwhile</returns>
-    private async Task<bool> TryNameAsync(
+    private async Task<bool> TrySetNamesAsync(
         StateSnapshot state, AttachedContainer container, ImmutableArray<string> names, CancellationToken ct)
     {
         if (names.IsEmpty || names.SequenceEqual(container.Names))

@@ -24,10 +24,10 @@ internal static class NetworkDiff
             tasks.AddRange(MapDifference.Between(before.Tasks, after.Tasks));
         }
         foreach (var container in Changed(sent, now, static routes => routes.Containers))
-            tasks.Add(new(container.Key, Seen(container.Before, sent), Seen(container.After, now)));
+            tasks.Add(new(container.Key, IfVisible(container.Before, sent), IfVisible(container.After, now)));
         var names = new Rows<RoutedName>();
         foreach (var name in Changed(sent, now, static routes => routes.Names))
-            names.Add(new(name.Key, Seen(name.Before, sent), Seen(name.After, now)));
+            names.Add(new(name.Key, IfVisible(name.Before, sent), IfVisible(name.After, now)));
         var networks = new Rows<RoutedNetwork>();
         foreach (var network in sent.Carried.Union(now.Carried))
             networks.Add(new(network.Value, RowOf(sent, network), RowOf(now, network)));
@@ -56,7 +56,7 @@ internal static class NetworkDiff
         };
     }
 
-    /// <summary>For an agent without a proxy, which would store the private keys and passwords unsealed.</summary>
+    /// <summary>For an agent without a proxy, which would store the private keys and passwords unencrypted.</summary>
     public static NetworkSet WithoutGateway(NetworkSet set) => set with
     {
         Services = [.. set.Services.Select(service => service.Http is null ? service : service with { Http = null })],
@@ -88,10 +88,10 @@ internal static class NetworkDiff
                 key => new MapChange<T>(key, before.GetValueOrDefault(key), after.GetValueOrDefault(key)));
     }
 
-    private static RoutedTask? Seen(RoutedTask? container, RouteView view) =>
+    private static RoutedTask? IfVisible(RoutedTask? container, RouteView view) =>
         container?.Addresses.Any(address => view.Carried.Contains(address.Network)) == true ? container : null;
 
-    private static RoutedName? Seen(RoutedName? name, RouteView view) =>
+    private static RoutedName? IfVisible(RoutedName? name, RouteView view) =>
         name is not null && view.Carried.Contains(name.Spec.Network) ? name : null;
 
     private static RoutedNetwork? RowOf(RouteView view, NetworkId network) =>

@@ -6,15 +6,15 @@ namespace Orchestrator.Manager.Sessions.Networks;
 internal sealed class RouteImpact
 {
     private readonly RouteTable _after;
-    private readonly bool _isForAll;
+    private readonly bool _affectsAll;
     private readonly ImmutableArray<ServiceRoutes> _services;
 
     public RouteImpact(Routes before, RouteTable after)
     {
         var (old, now) = (before, after.Routes);
         _after = after;
-        // Containers are on attachable networks, which every node knows.
-        _isForAll = old.DataPort != now.DataPort || !ReferenceEquals(old.Nodes, now.Nodes)
+        // Standalone containers are on attachable networks, which are sent to every node.
+        _affectsAll = old.DataPort != now.DataPort || !ReferenceEquals(old.Nodes, now.Nodes)
             || !ReferenceEquals(old.Networks, now.Networks) || !ReferenceEquals(old.Containers, now.Containers)
             || !ReferenceEquals(old.Gateway, now.Gateway) || !ReferenceEquals(old.Names, now.Names);
         _services =
@@ -27,7 +27,7 @@ internal sealed class RouteImpact
 
     public bool Concerns(NodeId node)
     {
-        if (_isForAll)
+        if (_affectsAll)
             return true;
         var carried = _services.IsEmpty ? [] : _after.CarriedBy(node);
         return _services.Any(service => service.IsVisibleTo(carried));

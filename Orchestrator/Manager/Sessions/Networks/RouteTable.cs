@@ -20,7 +20,7 @@ internal sealed record RouteTable
     /// <summary>Incremented whenever <see cref="Routes"/> changes.</summary>
     public ulong Version { get; private init; }
 
-    /// <summary>By service id.</summary>
+    /// <summary>The domains that are moving between services, by service id.</summary>
     public SortedMap<DomainHandover> Handovers { get; private init; } = SortedMap<DomainHandover>.Empty;
 
     /// <summary>The networks of each node's tasks, by node ID.</summary>
@@ -44,7 +44,7 @@ internal sealed record RouteTable
         && Routes.Services.GetValueOrDefault(service.Value)?.Tasks.GetValueOrDefault(id.Value) is { Serves: true };
 
     /// <summary>Builds the table for a later state. The cost is proportional to the changes.</summary>
-    /// <param name="now">null keeps no row for a handover</param>
+    /// <param name="now">null disables handovers</param>
     public RouteTable After(StateSnapshot state, DateTimeOffset? now = null)
     {
         var changes = new RouteChanges(State, state);

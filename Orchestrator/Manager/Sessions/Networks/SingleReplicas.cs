@@ -4,17 +4,17 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>A stack's service with one replica has the names of a container under Docker Compose. Pure.</summary>
+/// <summary>A stack's service with one replica resolves in DNS like a container under Docker Compose. Pure.</summary>
 internal static class SingleReplicas
 {
-    /// <summary>The workloads of manifests keep the rules of Kubernetes.</summary>
+    /// <summary>False for workloads from Kubernetes manifests, which follow Kubernetes' rules.</summary>
     public static bool IsSingle(StateSnapshot state, Service service) => service.Spec.Mode.Kind == ModeKind.Replicated
         && state.ReplicasOf(service) <= 1 && service.Spec.Labels.ContainsKey(StackLabels.Namespace)
         && !service.Spec.Labels.ContainsKey(WorkloadLabels.Origin);
 
     /// <summary>
-    /// For a service without a serving task. Members of a cluster may pass their health checks only after their peers
-    /// have reached them. A readiness probe asks for the opposite.
+    /// The task that DNS returns while no task serves. Members of a clustered application may pass their health checks
+    /// only after their peers have reached them. Null with a readiness probe, which must withhold traffic.
     /// </summary>
     public static TaskId? StartingTaskOf(StateSnapshot state, Service service)
     {
@@ -23,7 +23,7 @@ internal static class SingleReplicas
         return state.TasksOf(service.Id).Values.Where(IsStarting).MaxBy(task => task.Meta.CreatedAt)?.Id;
     }
 
-    /// <summary>Also when its container starts again after a backup.</summary>
+    /// <summary>Also true while the task's container starts again after a backup.</summary>
     public static bool IsStarting(ServiceTask task) => ServiceRoutes.IsWanted(task)
         && task is { IsIsolated: false, Suspension: null, Status.CurrentState: < TaskState.Running };
 }

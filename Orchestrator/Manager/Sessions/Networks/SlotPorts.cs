@@ -2,7 +2,8 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Sessions.Networks;
 
-/// <summary>Closes the published ports of other slots at a task, in a form that every node understands. Pure.</summary>
+/// <summary>Disables, on a task's route, the published ports that belong to other slots: their target becomes 0, which
+/// nodes of every version understand. Pure.</summary>
 internal static class SlotPorts
 {
     public static RoutedTask Restrict(RoutedTask task, Service? service)

@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Sessions.Networks;
 /// <summary>The pods of a Kubernetes workload keep running when its published ports change. Pure.</summary>
 internal static class WorkloadPorts
 {
-    /// <summary>The ports that lead to a task of an older revision; the first entry for a port counts.</summary>
+    /// <summary>The ports that are forwarded to a task of an older revision; the first entry for a port wins.</summary>
     public static ImmutableArray<PortConfig> Of(StateSnapshot state, ServiceTask task, Service service)
     {
         if (!WorkloadUpdates.AppliesTo(service.Spec))
@@ -17,13 +17,12 @@ internal static class WorkloadPorts
         return service.IngressPorts;
     }
 
-    /// <summary>Connections through a port that has moved to another workload still need the routes to the pods.
-    /// </summary>
+    /// <summary>Open connections through a port that has moved to another workload still need the routes.</summary>
     public static bool MayHaveClients(StateSnapshot state, Service? service) =>
         service is not null && WorkloadUpdates.AppliesTo(service.Spec) && state.RevisionsOf(service.Id).Any(
             revision => revision.Spec.Endpoint?.Ports.Any(port => port.Mode == PublishMode.Ingress) == true);
 
-    /// <summary>Leaves out the IPv6 addresses that a task did not get, because it started without a port.</summary>
+    /// <summary>Omits the IPv6 addresses that a task did not get, because it started with no published port.</summary>
     public static ImmutableArray<NetworkAddress> Reachable(
         StateSnapshot state, ServiceTask task, Service? service, ImmutableArray<NetworkAddress> addresses)
     {

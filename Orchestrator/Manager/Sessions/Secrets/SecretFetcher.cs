@@ -10,20 +10,20 @@ internal sealed class SecretFetcher(DispatchingContext context)
 {
     public const int CallsPerPlugin = 32;
 
-    /// <summary>Lower, so that a secret whose calls hang leaves room for the plugin's other secrets.</summary>
+    /// <summary>Lower, so that a secret whose calls hang leaves capacity for the plugin's other secrets.</summary>
     public const int CallsPerSecret = 4;
 
     public static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(500), TimeSpan.FromSeconds(15));
 
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _plugins = new(StringComparer.Ordinal);
     private readonly ConditionalWeakTable<Secret, SemaphoreSlim> _secrets = [];
-    private readonly Chance _chance = new();
+    private readonly Chance _jitter = new();
 
     /// <summary>A prepared task has its values, and its node keeps them.</summary>
     public static bool NeedsValues(ServiceTask task) =>
         task is { Status.State: >= TaskState.Assigned and < TaskState.Ready, Desired: <= TaskState.Complete };
 
-    /// <summary>Retries until there is a value, or the task needs none any more.</summary>
+    /// <summary>Retries until there is a value, or the task no longer needs one.</summary>
     /// <param name="report">receives each new error, and the value</param>
     public async Task RunAsync(TaskId task, Secret secret, Action<ProvidedSecret> report, CancellationToken ct)
     {
@@ -35,18 +35,18 @@ internal sealed class SecretFetcher(DispatchingContext context)
             if (!result.Data.IsEmpty)
                 return;
             reported = result.Error;
-            await Task.Delay(Retry.Delay(failures, _chance.Next()), context.Time, ct);
+            await Task.Delay(Retry.Delay(failures, _jitter.Next()), context.Time, ct);
         }
     }
 
     private async Task<ProvidedSecret?> AttemptAsync(TaskId task, Secret secret, CancellationToken ct)
     {
-        var ofSecret = _secrets.GetValue(secret, static _ => new(CallsPerSecret));
-        var ofPlugin = _plugins.GetOrAdd(secret.Driver!.Name, static _ => new(CallsPerPlugin));
-        await ofSecret.WaitAsync(ct);
+        var secretLimit = _secrets.GetValue(secret, static _ => new(CallsPerSecret));
+        var pluginLimit = _plugins.GetOrAdd(secret.Driver!.Name, static _ => new(CallsPerPlugin));
+        await secretLimit.WaitAsync(ct);
         try
         {
-            await ofPlugin.WaitAsync(ct);
+            await pluginLimit.WaitAsync(ct);
             try
             {
                 var state = context.Store.Current;
@@ -56,12 +56,12 @@ internal sealed class SecretFetcher(DispatchingContext context)
             }
             finally
             {
-                ofPlugin.Release();
+                pluginLimit.Release();
             }
         }
         finally
         {
-            ofSecret.Release();
+            secretLimit.Release();
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class SecretFetcher(DispatchingContext context)
         }
         catch (Exception e) when (!ct.IsCancellationRequested)
         {
-            // Nothing awaits the fetch while the session lasts, so the task would wait without a reason.
+            // The fetch is awaited only when the session ends, so the task would otherwise wait with no error shown.
             return result with { Error = $"internal error ({e.GetType().Name})" };
         }
     }

@@ -11,7 +11,7 @@ internal static class SecretProviderCall
 {
     public const string Route = "/v1/secrets/get";
 
-    /// <summary>A value has fewer bytes, like the data of a stored secret.</summary>
+    /// <summary>The exclusive upper limit of a value's size, as for a stored secret.</summary>
     public const int ValueBytes = 512_000;
 
     public static PluginCall Of(StateSnapshot state, ServiceTask task, Secret secret)

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Sessions.Secrets;
 /// Tracks the secrets and configs that a session's agent holds: only those of its node's tasks. Their content is
 /// immutable, so comparing IDs is enough.
 /// </summary>
-/// <param name="known">those that the agent has from an earlier session</param>
+/// <param name="known">the files that the agent has from an earlier session</param>
 internal sealed class SessionFiles(IEnumerable<FileId> known)
 {
     /// <summary>A file has up to 1 MB, and a frame must stay below 64 MB.</summary>
@@ -38,7 +38,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
             .. removed.IsEmpty
                 ? Array.Empty<TaskFileSet>()
                 : [new() { Removed = [.. removed.OrderBy(id => id.Value, StringComparer.Ordinal)] }],
-            .. missing.Chunk(MaxPerFrame).Select(some => new TaskFileSet { Put = [.. some.Select(ContentOf)] }),
+            .. missing.Chunk(MaxPerFrame).Select(chunk => new TaskFileSet { Put = [.. chunk.Select(ContentOf)] }),
         ];
     }
 

@@ -8,8 +8,8 @@ namespace Orchestrator.Manager.Sessions.Volumes;
 internal static class AssignedVolumes
 {
     /// <summary>
-    /// Points the mounts at the node's active copies. The managers rewrite the mounts, so that older agents use the
-    /// right copy too.
+    /// Points the mounts at the node's active copies (a copy is a volume's data on one node). The managers rewrite the
+    /// mounts, so that older agents use the right copy too.
     /// </summary>
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {
@@ -34,7 +34,7 @@ internal static class AssignedVolumes
             {
                 Template = assignment.Template.MapContainers(container => container with
                 {
-                    Mounts = [.. container.Mounts.Select(one => one == mount ? active : one)],
+                    Mounts = [.. container.Mounts.Select(item => item == mount ? active : item)],
                 }),
                 RequiredVolumes = isRequired
                     ? assignment.RequiredVolumes.Add(VolumeReference.To(volume))

@@ -6,13 +6,13 @@ using Orchestrator.Core.Security;
 namespace Orchestrator.Manager.Sessions.Volumes;
 
 /// <summary>
-/// Issues and verifies the identities of copies. Without a signature, a compromised worker or a host from another
-/// cluster could claim the newest copy of any volume. Pure.
+/// Issues and verifies the signed metadata (identity) that a node stores with its copy of a volume. Without a
+/// signature, a compromised worker or a host of another cluster could pretend to have the newest copy. Pure.
 /// </summary>
 internal static class VolumeIdentities
 {
     /// <summary>The identities that the node has yet to store.</summary>
-    /// <param name="reported">as the agent sent it</param>
+    /// <param name="reported">the description as the agent sent it</param>
     public static ImmutableArray<VolumeIdentityUpdate> UpdatesFor(
         StateSnapshot state, NodeId node, NodeDescription reported)
     {
@@ -37,8 +37,7 @@ internal static class VolumeIdentities
         ];
     }
 
-    /// <summary>Keeps the authentic identities that are ahead of the state. The others would only fill the log.
-    /// </summary>
+    /// <summary>Keeps only authentic identities that are newer than the state; others would bloat the log.</summary>
     public static VolumeInventory ToStore(StateSnapshot state, NodeId node, VolumeInventory reported)
     {
         return reported with

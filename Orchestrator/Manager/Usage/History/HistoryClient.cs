@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Usage.History;
 /// <summary>Requests <see cref="HistoryExchange.Route"/>, over connections that Raft does not use.</summary>
 internal sealed class HistoryClient(ClusterConnector connector, TimeProvider time) : IDisposable
 {
-    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>A new connection presents the current certificate, and replaces one that died silently.</summary>
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(2);
@@ -18,14 +18,14 @@ internal sealed class HistoryClient(ClusterConnector connector, TimeProvider tim
     /// <exception cref="IOException">the manager is unreachable, too old or too slow</exception>
     public async Task<byte[]> FetchAsync(string manager, HistoryRequest request, CancellationToken ct)
     {
-        using var timer = new CancellationTokenSource(CallLimit, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var timer = new CancellationTokenSource(CallTimeout, time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         try
         {
             using var body = new ByteArrayContent(RecordSerializer.Serialize(request));
             using var response = await (_client ??= Connect()).PostAsync(
-                new Uri($"https://{manager}{HistoryExchange.Route}"), body, either.Token);
-            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(either.Token);
+                new Uri($"https://{manager}{HistoryExchange.Route}"), body, linked.Token);
+            return await response.EnsureSuccessStatusCode().Content.ReadAsByteArrayAsync(linked.Token);
         }
         catch (Exception e) when (e is HttpRequestException or UriFormatException
             || (e is OperationCanceledException && !ct.IsCancellationRequested))

@@ -4,14 +4,14 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>The frames that a manager lacks.</summary>
+/// <summary>Requests the frames of the usage history that a manager lacks.</summary>
 [MessagePackObject]
 public sealed record HistoryRequest
 {
     [Key(0)] public ImmutableArray<HistoryGap> Gaps { get; init; } = [];
 }
 
-/// <summary>The frames of one tier that begin in a range of Unix seconds, without its end.</summary>
+/// <summary>The frames of one tier that begin in a half-open range of Unix seconds.</summary>
 [MessagePackObject]
 public sealed record HistoryGap
 {
@@ -22,7 +22,10 @@ public sealed record HistoryGap
     [Key(2)] public long Until { get; init; }
 }
 
-/// <summary>How one manager fills its gaps from another. A response is a sequence of frames, as in the files.</summary>
+/// <summary>
+/// The protocol with which a manager fills gaps in its usage history from another. A tier is one resolution, and a
+/// frame holds the rows of one time step. A response is a sequence of frames, in the file format.
+/// </summary>
 internal static class HistoryExchange
 {
     /// <summary>POST, managers only: <see cref="HistoryRequest"/> → frames.</summary>
@@ -62,7 +65,7 @@ internal static class HistoryExchange
         return new HistoryRequest { Gaps = gaps.DrainToImmutable() };
     }
 
-    /// <summary>The finest tier first, and the newest frames first.</summary>
+    /// <summary>Writes the finest tier first, and the newest frames first.</summary>
     public static async Task RespondAsync(
         HistoryStore history, HistoryRequest request, Stream output, CancellationToken ct)
     {
@@ -78,7 +81,7 @@ internal static class HistoryExchange
                     continue;
                 var header = HistoryFrameHeader.Of(tier, start, rows.Count);
                 await output.WriteAsync(header.ToBytes(), ct);
-                // In pieces, to stay off the large object heap.
+                // Written in chunks, to stay off the large object heap.
                 foreach (var piece in rows.Chunk(1024))
                     await output.WriteAsync(MemoryMarshal.AsBytes(piece.AsSpan()).ToArray(), ct);
                 written += header.FrameSize;
@@ -88,8 +91,7 @@ internal static class HistoryExchange
 
     /// <summary>Stores the frames of a response.</summary>
     /// <returns>whether the other manager may have more</returns>
-    /// <exception cref="InvalidDataException">a frame is damaged or was not requested; earlier ones are stored
-    /// </exception>
+    /// <exception cref="InvalidDataException">a frame is damaged or unrequested; earlier ones are stored</exception>
     public static bool Store(HistoryStore history, HistoryRequest request, Span<byte> response)
     {
         for (var rest = response; !rest.IsEmpty;)

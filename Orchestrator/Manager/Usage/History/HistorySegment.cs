@@ -5,8 +5,8 @@ using Orchestrator.Control.Usage.History;
 namespace Orchestrator.Manager.Usage.History;
 
 /// <summary>
-/// An append-only file with the frames of one tier for a fixed period, in any order. It allows one writer and any
-/// number of readers. It is never flushed: headers and rows have checksums, and whatever is damaged is a gap.
+/// An append-only file with the frames (rows of one time step) of one tier (resolution) for a fixed period, in any
+/// order. It allows one writer and many readers. It is never flushed: checksums turn damaged data into gaps.
 /// </summary>
 internal sealed class HistorySegment : IDisposable
 {
@@ -18,8 +18,7 @@ internal sealed class HistorySegment : IDisposable
     private readonly SafeFileHandle _file;
     private readonly HistoryTier _tier;
 
-    /// <summary>By step: the offset of the first row and the number of rows, in one atomic value; 0 if absent.
-    /// </summary>
+    /// <summary>Per step: the first row's offset and the row count, packed into one atomic value, or 0.</summary>
     private readonly long[] _frames;
 
     private long _length;
@@ -38,7 +37,7 @@ internal sealed class HistorySegment : IDisposable
     public IEnumerable<long> FrameStarts =>
         Enumerable.Range(0, _frames.Length).Select(slot => Start + (slot * _tier.Step)).Where(Has);
 
-    /// <summary>Opens or creates the file, and cuts it off after its last complete frame.</summary>
+    /// <summary>Opens or creates the file, and truncates it after its last complete frame.</summary>
     public static HistorySegment Open(string path, HistoryTier tier, long start)
     {
         var segment = new HistorySegment(path, tier, start);

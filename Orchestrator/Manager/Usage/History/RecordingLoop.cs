@@ -26,8 +26,8 @@ internal sealed class RecordingLoop(
     }
 
     /// <summary>
-    /// Samples about as often as nodes report, at an interval that divides the step. They are offset from the step's
-    /// boundaries, so that an imprecise timer leaves no step without one.
+    /// Samples about as often as nodes report, at an interval that divides the step. Samples are offset from the step's
+    /// boundaries, so that an imprecise timer leaves no step without a sample.
     /// </summary>
     private static TimeSpan UntilNextSample(TimeSpan period, DateTimeOffset now)
     {

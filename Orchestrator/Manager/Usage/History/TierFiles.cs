@@ -3,7 +3,7 @@ using Orchestrator.Control.Usage.History;
 
 namespace Orchestrator.Manager.Usage.History;
 
-/// <summary>The segments of one tier. It allows one writer and any number of readers.</summary>
+/// <summary>The segment files of one tier (resolution) of the usage history. One writer, many readers.</summary>
 internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposable
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -47,8 +47,8 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
     }
 
     /// <summary>
-    /// Deletes the segments that are farthest outside the retention, down to the tier's number. Expiry by age would
-    /// delete everything when the clock jumps ahead.
+    /// Deletes the segments that are farthest outside the retention, until the tier's maximum count remains. Expiry by
+    /// age would delete everything when the clock jumps ahead.
     /// </summary>
     public void Trim(long now)
     {

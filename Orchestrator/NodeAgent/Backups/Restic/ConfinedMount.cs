@@ -22,7 +22,7 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle space) : IDis
             || ProgramPath.Find("nsenter", ProgramPath.Default, "/") is not { } program)
             return null;
         SafeFileHandle? handle = null;
-        // The thread stays in the namespace, so it does nothing else: threads that it started would inherit it.
+        // A dedicated thread, because it stays in the namespace, and threads that it started would inherit that.
         var thread = new Thread(() => handle = Enter(directory));
         thread.Start();
         thread.Join();
@@ -30,8 +30,8 @@ internal sealed class ConfinedMount(string nsenter, SafeFileHandle space) : IDis
     }
 
     /// <summary>
-    /// The words before a command that runs in the namespace. nsenter's own <c>--wd</c> would open the working
-    /// directory outside of it.
+    /// The arguments to put before a command to run it in the namespace. nsenter's own <c>--wd</c> would open the
+    /// working directory outside of the namespace.
     /// </summary>
     public string[] Prefix(string workingDirectory) =>
     [

@@ -8,7 +8,7 @@ internal sealed class ResticMeter
     private long _steps;
     private bool _isBlocked;
 
-    /// <summary>restic waits for the consumer of its output, which is no stall.</summary>
+    /// <summary>restic is waiting for the consumer of its output, which does not count as a stall.</summary>
     public bool IsBlocked
     {
         get => Volatile.Read(ref _isBlocked);

@@ -11,7 +11,7 @@ internal sealed record ResticExit(int Code, ImmutableArray<string> Errors)
 
     private const int MaxMessageLength = 600;
 
-    /// <summary>Some error was not about a file that was deleted during the backup.</summary>
+    /// <summary>There was an error other than a file being deleted during the backup.</summary>
     public bool HasReadErrors { get; init; }
 
     /// <summary>The storage responded, and has no repository. An unreachable server does not count.</summary>
@@ -128,7 +128,7 @@ internal static class ResticOutput
     };
 }
 
-/// <summary>The fields in use of progress messages, errors, snapshots and the entries of a listing.</summary>
+/// <summary>The fields that are used from restic's progress messages, errors, snapshots and listings.</summary>
 internal sealed class ResticLine
 {
     public string? MessageType { get; set; }

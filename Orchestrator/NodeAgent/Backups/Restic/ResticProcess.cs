@@ -18,12 +18,12 @@ internal sealed record ResticCall(string[] Arguments, Func<Stream, CancellationT
     /// <summary>Writes standard input. If it throws, restic is stopped before it sees the end of the input.</summary>
     public Func<Stream, CancellationToken, Task>? Write { get; init; }
 
-    /// <summary>Gets the bytes that the process has written, every second. If it throws, restic is stopped.</summary>
+    /// <summary>Called every second with the bytes written so far. If it throws, restic is stopped.</summary>
     public Action<long>? Written { get; init; }
 }
 
 /// <summary>Runs restic on one repository. No process outlives its call, or the daemon.</summary>
-/// <param name="home">for the cache and temporary files</param>
+/// <param name="home">the directory for the cache and temporary files</param>
 internal sealed class ResticProcess(
     ResticProgram program, ResticAccess access, string home, TimeSpan stallLimit, TimeProvider time)
 {
@@ -32,10 +32,10 @@ internal sealed class ResticProcess(
     /// <summary>A process that only retries requests and refreshes its lock reads less than this.</summary>
     private const int MinProgressBytes = 256 * 1024;
 
-    /// <summary>Stays free for the node's other tasks, or 5 % of a smaller disk.</summary>
+    /// <summary>The disk space kept free for the node's other tasks; at most 5 % of the disk.</summary>
     private const long ReservedBytes = 512L << 20;
 
-    /// <summary>For restic to remove its lock after SIGINT.</summary>
+    /// <summary>The time that restic gets to remove its lock after SIGINT.</summary>
     private static readonly TimeSpan StopGrace = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
@@ -51,20 +51,20 @@ internal sealed class ResticProcess(
     public async Task<ResticExit> RunAsync(ResticCall call, CancellationToken ct)
     {
         Directory.CreateDirectory(home, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        // The repository decides how large the cache grows.
+        // The cache's size depends on the repository, so it could fill the disk.
         var hasCache = !IsAlmostFull(home);
         if (!hasCache)
         {
             VolumeFiles.Delete(Cache);
             call = call with { Arguments = ["--no-cache", .. call.Arguments] };
         }
-        // Deleted at once: restic reads it through this process's descriptor, so a crash leaves nothing behind.
+        // The file is unlinked at once, and read through this process's descriptor, so a crash leaves nothing behind.
         await using var roots = access.CaCertificates.Length > 0 ? await WriteRootsAsync(ct) : null;
         using var process = await HostProgram.StartAsync(
             StartInfo(call, roots), reason => new ResticException($"cannot start restic: {reason}"));
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
         var errors = ReadErrorsAsync(process, call.Vanished);
-        var (reading, writing) = (call.Read(process.Output.BaseStream, life.Token), WriteAsync());
+        var (reading, writing) = (call.Read(process.Output.BaseStream, stop.Token), WriteAsync());
         var isStalled = false;
         try
         {
@@ -75,7 +75,7 @@ internal sealed class ResticProcess(
         finally
         {
             await StopAsync(process);
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await Task.WhenAll(reading, writing, errors).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         var exit = await errors with { Code = process.ExitCode };
@@ -86,7 +86,7 @@ internal sealed class ResticProcess(
         async Task WriteAsync()
         {
             if (call.Write is { } write)
-                await write(process.Input, life.Token);
+                await write(process.Input, stop.Token);
             process.Input.Close();
         }
     }
@@ -130,7 +130,7 @@ internal sealed class ResticProcess(
         while (!exited.IsCompleted)
         {
             var first = await Task.WhenAny([exited, Task.Delay(PollInterval, time, CancellationToken.None), .. pipes]);
-            // A broken pipe means that restic is exiting, and its own error says why.
+            // A broken pipe means that restic is exiting, and its own error gives the reason.
             if (pipes.Remove(first) && first.Exception?.InnerException is not IOException)
                 await first;
             call.Written?.Invoke(Counter(process.Id, "wchar:"));
@@ -193,7 +193,7 @@ internal sealed class ResticProcess(
         return new ResticExit(0, [.. lines]) { HasReadErrors = hasReadErrors };
     }
 
-    /// <summary>A server may repeat a key in its error. A short value would garble restic's own words.</summary>
+    /// <summary>A server may echo a key in its error. Short keys are not redacted: that would garble text.</summary>
     private string Redacted(string line)
     {
         foreach (var secret in (ReadOnlySpan<string>)[access.SecretKey, access.AccessKey])

@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
-/// <summary>The host's restic, and the <c>setpriv</c> that ties its life to the daemon's.</summary>
+/// <summary>The paths of the host's restic, and of <c>setpriv</c>, which kills it when the daemon exits.</summary>
 internal sealed record ResticProgram(string Restic, string SetPriv)
 {
     /// <summary>Searched for each operation, so that an installation needs no restart of the daemon.</summary>

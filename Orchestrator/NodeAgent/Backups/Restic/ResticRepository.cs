@@ -2,13 +2,16 @@ using System.Text.Json;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
-/// <summary>The operations on the snapshots of one volume. All of them throw <see cref="ResticException"/>.</summary>
+/// <summary>
+/// The operations on the snapshots of one volume. All of them throw <see cref="ResticException"/>. A precopy is a first
+/// pass while the tasks still run, which shortens the backup for which they are stopped.
+/// </summary>
 internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest request, TimeProvider time)
 {
-    /// <summary>The newest ones are listed.</summary>
+    /// <summary>Only the newest snapshots are listed.</summary>
     private const int MaxSnapshots = 5000;
 
-    /// <summary>Of all listed snapshots, so that they fit into one frame.</summary>
+    /// <summary>The total for all listed snapshots, so that they fit into one frame.</summary>
     private const int MaxTagBytes = ResticStreamRequest.MaxFrameBytes * 3 / 4;
 
     private const string NoConfinement =
@@ -17,7 +20,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     private static readonly Version MinVersion = new(0, 14);
     private static readonly Version SparseVersion = new(0, 15);
 
-    /// <summary>A host name of its own hides a precopy from <c>restic restore latest --host</c>.</summary>
+    /// <summary>A separate host name hides a precopy from <c>restic restore latest --host</c>.</summary>
     private string PrecopyHost => $"{request.Host}@precopy";
 
     /// <summary>Only backups are refused: a restore is worth trying with any version.</summary>
@@ -69,7 +72,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         var vanished = request.Operation == ResticOperation.BackUpLive ? new VanishedFiles(directory, startedAt) : null;
         var hasFiles = await Task.Run(() => VolumeFiles.HasFiles(directory), ct).WaitAsync(ct);
         string[] flags = hasFiles ? [parent] : [parent, $"--tag={ResticSnapshot.EmptyTag}"];
-        // By its name, because "." would lose the owner and mode of the directory.
+        // The directory is passed by name, because "." would lose its owner and mode.
         var (exit, result) = await SaveAsync(
             isPrecopy ? PrecopyHost : request.Host,
             [.. flags, "--", Path.GetFileName(directory)],
@@ -113,7 +116,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         string[] rules = [.. counts.Where(rule => rule.Count > 0).Select(rule => $"--keep-{rule.Unit}={rule.Count}")];
         var (exit, precopies) = await SnapshotsAsync(PrecopyHost, request.Tags, "", ct);
         exit.Require();
-        string[] ids = [.. precopies.Select(one => one.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
+        string[] ids = [.. precopies.Select(copy => copy.Id), .. request.Forget.Where(ResticOutput.IsSnapshotId)];
         if (ids.Length > 0)
             await RunAsync(["forget", "--cleanup-cache", $"--prune={rules.Length == 0}", .. ids], ct);
         // By default restic also groups by path, which changes with a move or a restore.
@@ -156,7 +159,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
         }
         return new ResticResult { Bytes = listing.Bytes };
 
-        // The snapshot's size cannot tell in advance whether it fits, because it includes the holes of sparse files.
+        // The snapshot's size does not show in advance whether it fits, because it includes the holes of sparse files.
         void Measure(long written)
         {
             restic.Meter.BytesDone = Math.Clamp(written, restic.Meter.BytesDone, listing.Bytes);
@@ -211,7 +214,7 @@ internal sealed class ResticRepository(ResticProcess restic, ResticStreamRequest
     private async Task RunAsync(string[] arguments, CancellationToken ct) =>
         (await restic.RunAsync(new(arguments, DiscardAsync), ct)).Require();
 
-    /// <returns>the exit code is 0, or says that the snapshot is incomplete</returns>
+    /// <returns>an exit with code 0, or with the code for an incomplete snapshot</returns>
     private async Task<(ResticExit Exit, ResticResult Result)> SaveAsync(
         string host, string[] source, Func<ResticCall, ResticCall> adapt, CancellationToken ct)
     {

@@ -3,13 +3,13 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
 /// <summary>
-/// Checks a snapshot before root restores it. Everyone with the repository's password can write any tree. Pure.
+/// Validates a snapshot before root restores it. Anyone with the repository's password can write any tree. Pure.
 /// </summary>
 internal sealed class SnapshotListing
 {
     private const int MaxAmbiguousPaths = 1_000_000;
 
-    /// <summary>By the hash of the path: whether it is a plain file or directory.</summary>
+    /// <summary>For paths that are not UTF-8, by hash: whether the entry is a regular file or directory.</summary>
     private readonly Dictionary<ulong, bool> _ambiguous = [];
 
     private byte[] _previous = [];
@@ -18,7 +18,7 @@ internal sealed class SnapshotListing
 
     public long Bytes { get; private set; }
 
-    /// <param name="line">of <c>restic ls --json</c>, which lists a directory before its entries</param>
+    /// <param name="line">a line of <c>restic ls --json</c>, which lists a directory before its entries</param>
     public void Add(ResticLine line)
     {
         if (line is not { Path: { } path, Type: { } type })
@@ -47,10 +47,10 @@ internal sealed class SnapshotListing
         // The listing replaces bytes that are not UTF-8, so different names may look equal, and their order is lost.
         if (path.Contains('\uFFFD', StringComparison.Ordinal))
         {
-            var (hash, isPlain) = (StableHash.Of(path), type is "file" or "dir");
-            return _ambiguous.TryAdd(hash, isPlain)
+            var (hash, isRegular) = (StableHash.Of(path), type is "file" or "dir");
+            return _ambiguous.TryAdd(hash, isRegular)
                 ? _ambiguous.Count <= MaxAmbiguousPaths
-                : isPlain && _ambiguous[hash];
+                : isRegular && _ambiguous[hash];
         }
         var previous = _previous;
         _previous = Encoding.UTF8.GetBytes(path.Replace('/', '\0'));

@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
-/// <summary>Tells restic's errors about files that were deleted during a backup from real read errors.</summary>
+/// <summary>Distinguishes restic's errors about files deleted during a backup from real read errors.</summary>
 /// <param name="directory">the directory that is backed up; restic runs in its parent</param>
 internal sealed class VanishedFiles(string directory, DateTimeOffset startedAt)
 {

@@ -27,7 +27,7 @@ internal static class VolumeFiles
 
     /// <summary>
     /// Makes restic read recently modified files again, by updating their ctime. A write through a memory mapping, or
-    /// within one clock tick, may have followed the precopy's read without changing a timestamp.
+    /// within one clock tick, may have followed the first backup pass without changing a timestamp.
     /// </summary>
     public static void MarkChanged(string directory, DateTimeOffset since, CancellationToken ct)
     {
@@ -59,11 +59,11 @@ internal static class VolumeFiles
     }
 
     /// <summary>
-    /// All files, and a directory, were created after that time. A spool replaces its files but keeps its directories.
-    /// False on a file system without creation times.
+    /// Detects a volume that was wiped: all files, and at least one directory, were created after the given time. A
+    /// spool replaces its files but keeps its directories. False on a file system without creation times.
     /// </summary>
-    /// <param name="byteLimit">false if the files have that many bytes</param>
-    /// <param name="minBytes">below it, any number of new files suffices</param>
+    /// <param name="byteLimit">the result is false if the files have at least this many bytes</param>
+    /// <param name="minBytes">below this size, any number of new files suffices</param>
     public static bool WasRecreated(
         string directory, DateTimeOffset since, long byteLimit, long minBytes, CancellationToken ct)
     {

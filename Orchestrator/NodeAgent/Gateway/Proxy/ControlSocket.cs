@@ -6,14 +6,14 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy;
 /// <summary>The socket on which the daemon sends configurations and reads counters, one request at a time.</summary>
 internal sealed class ControlSocket : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
 
     public ControlSocket(string path)
     {
-        // Clients delete a socket that refuses connections, so it gets its name only when it listens.
+        // Clients delete a socket that refuses connections, so it is renamed into place only once it listens.
         var temporary = Path.ChangeExtension(path, "new");
         File.Delete(temporary);
         _socket.Bind(new UnixDomainSocketEndPoint(temporary));
@@ -22,7 +22,7 @@ internal sealed class ControlSocket : IDisposable
         File.Move(temporary, path, overwrite: true);
     }
 
-    /// <summary>Takes over the connections that watch demand.</summary>
+    /// <summary>Takes over the connections on which the daemon waits for services that need a task.</summary>
     public DemandFeed? Demand { get; set; }
 
     /// <summary>Completes when cancelled.</summary>
@@ -47,10 +47,10 @@ internal sealed class ControlSocket : IDisposable
 
     private async Task ServeAsync(NetworkStream stream, Func<ProxyRequest, ProxyReport> respond, TimeProvider time)
     {
-        var isKept = false;
+        var isHandedOver = false;
         try
         {
-            using var limit = new CancellationTokenSource(Limit, time);
+            using var limit = new CancellationTokenSource(RequestTimeout, time);
             var request = await FrameStream.ReadFrameAsync<ProxyRequest>(stream, ProxyFiles.MaxFrameBytes, limit.Token);
 
             // Socket completions run on the threads that poll all sockets, which a large table would stall.
@@ -58,14 +58,14 @@ internal sealed class ControlSocket : IDisposable
             if (request is { WatchesDemand: true } && Demand is { } feed)
             {
                 await feed.ReplaceAsync(stream);
-                isKept = true;
+                isHandedOver = true;
             }
             else if (request is not null)
                 await FrameStream.WriteFrameAsync(stream, respond(request), limit.Token);
         }
         finally
         {
-            if (!isKept)
+            if (!isHandedOver)
                 await stream.DisposeAsync();
         }
     }

@@ -3,10 +3,10 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Pushes the services that need a task to the daemon, on a control connection that stays open.</summary>
+/// <summary>Pushes the demand (services whose requests need a task) to the daemon, over an open connection.</summary>
 internal sealed class DemandFeed(HeldRequests held, TimeProvider time) : IAsyncDisposable
 {
-    /// <summary>Between two reports, because clients determine how often there is something to report.</summary>
+    /// <summary>The minimum interval between reports, because clients could otherwise trigger any number.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(25);
 
     private CancellationTokenSource _stop = new();

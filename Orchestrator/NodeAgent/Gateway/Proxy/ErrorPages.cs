@@ -2,10 +2,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>The pages of one policy. They replace the body of a response, and keep its status.</summary>
+/// <summary>The custom error pages of one policy. They replace the body of a response, and keep its status.</summary>
 internal sealed class ErrorPages(GatewayPolicy policy, ImmutableArray<GatewayPage> pages)
 {
-    /// <summary>A relayed response is kept, because it may be a login form.</summary>
+    /// <summary>A response from an authentication service is kept, because it may be a login form.</summary>
     public GatewayPage? For(LocalReply reply)
     {
         if (ReferenceEquals(reply, LocalReply.Maintenance))

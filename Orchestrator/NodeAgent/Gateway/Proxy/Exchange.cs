@@ -38,7 +38,7 @@ internal sealed class Exchange
     /// <summary><see cref="Target"/> without a stripped prefix.</summary>
     public string ForwardedTarget { get; set; } = "";
 
-    /// <summary>The peer, or the client that a trusted proxy names.</summary>
+    /// <summary>The peer, or the client that a trusted proxy reports.</summary>
     public RemoteClient Client { get; set; }
 
     public bool IsFromTrustedProxy { get; set; }
@@ -84,7 +84,7 @@ internal sealed class Exchange
     /// <summary>Why the request failed, if the status of a task's response does not show it.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>A response that began well ended in a server error.</summary>
+    /// <summary>The response began successfully, and then ended in a server error.</summary>
     public bool HasFailedLate { get; private set; }
 
     public bool IsLimited { get; private set; }

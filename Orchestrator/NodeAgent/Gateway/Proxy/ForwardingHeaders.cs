@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>The headers that tell a task who sent a request. A client cannot forge them.</summary>
+/// <summary>The headers that identify a request's sender to the task. A client cannot forge them.</summary>
 internal static class ForwardingHeaders
 {
     public const string For = "X-Forwarded-For";
@@ -34,8 +34,8 @@ internal static class ForwardingHeaders
     public static void Add(Exchange exchange, HttpRequestHeaders headers)
     {
         var (received, peer) = (exchange.Http.Request.Headers, exchange.Connection.Peer.Text);
-        var mayHaveOwn = exchange.IsFromTrustedProxy || exchange.Route is null;
-        Set(For, mayHaveOwn && received[For] is { Count: > 0 } hops ? $"{hops}, {peer}" : peer);
+        var isTrustedSender = exchange.IsFromTrustedProxy || exchange.Route is null;
+        Set(For, isTrustedSender && received[For] is { Count: > 0 } hops ? $"{hops}, {peer}" : peer);
         if (exchange.Route is not { } route)
         {
             Set(Caller, exchange.Caller is { } caller ? NameOf(caller) : RequestCounters.UnknownCaller);
@@ -44,7 +44,7 @@ internal static class ForwardingHeaders
         }
         Set(Proto, exchange.IsHttps ? "https" : "http");
         Set(RealIp, exchange.Client.Text);
-        if (!mayHaveOwn || !received.ContainsKey(Host))
+        if (!isTrustedSender || !received.ContainsKey(Host))
             Set(Host, received.Host.ToString());
         if (route.StripsPrefix)
             Set(Prefix, route.Spec.Path);
@@ -57,7 +57,7 @@ internal static class ForwardingHeaders
 
         void Set(string name, string value)
         {
-            if (mayHaveOwn)
+            if (isTrustedSender)
                 headers.Remove(name);
             headers.TryAddWithoutValidation(name, value);
         }
@@ -68,9 +68,9 @@ internal static class ForwardingHeaders
 
     private static void Replace(HttpRequestHeaders headers, GatewayHeader header)
     {
-        var plain = ReservedHeaders.Plain(header.Name);
-        var spellings = headers.NonValidated.Select(one => one.Key)
-            .Where(name => ReservedHeaders.Plain(name).Equals(plain, StringComparison.OrdinalIgnoreCase));
+        var normalized = ReservedHeaders.Plain(header.Name);
+        var spellings = headers.NonValidated.Select(pair => pair.Key)
+            .Where(name => ReservedHeaders.Plain(name).Equals(normalized, StringComparison.OrdinalIgnoreCase));
         foreach (var name in spellings.ToList())
             headers.Remove(name);
         if (header.Value.Length > 0)
@@ -80,13 +80,13 @@ internal static class ForwardingHeaders
     private static bool IsForged(string name, bool isTrusted)
     {
         // CGI-style servers treat underscores as hyphens, and turn a Proxy header into HTTP_PROXY.
-        var plain = name.Replace('_', '-');
+        var normalized = name.Replace('_', '-');
         if (StartsWith("X-Swarmnet-Caller") || Is("Proxy"))
             return true;
-        return (StartsWith("X-Forwarded-") || Is(RealIp) || Is("Forwarded")) && (!isTrusted || plain != name);
+        return (StartsWith("X-Forwarded-") || Is(RealIp) || Is("Forwarded")) && (!isTrusted || normalized != name);
 
-        bool Is(string other) => plain.Equals(other, StringComparison.OrdinalIgnoreCase);
+        bool Is(string other) => normalized.Equals(other, StringComparison.OrdinalIgnoreCase);
 
-        bool StartsWith(string prefix) => plain.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
+        bool StartsWith(string prefix) => normalized.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
     }
 }

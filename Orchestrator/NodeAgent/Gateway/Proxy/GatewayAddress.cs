@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Tells clients on which port domains are served.</summary>
+/// <summary>Chooses the port in the gateway's redirects.</summary>
 internal static class GatewayAddress
 {
     /// <summary>

@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>Tells load balancers whether this node should get requests.</summary>
+/// <summary>Responds to the health checks of external load balancers. A site is a service with a domain.</summary>
 internal sealed class HealthEndpoint(TimeProvider time)
 {
     public const string HealthPath = "/.well-known/swarmnet-health";
@@ -62,7 +62,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
         }
     }
 
-    /// <summary>Called for each request. Ends the connections to a node that should get no more of them.</summary>
+    /// <summary>Called for each request. Also closes the connection if this node should get no more traffic.</summary>
     public bool IsCheck(Exchange exchange, ProxyTable table)
     {
         var isCheck = RequestPath.PathOf(exchange.Target) is HealthPath;
@@ -93,7 +93,7 @@ internal sealed class HealthEndpoint(TimeProvider time)
         if (hasDaemon && _contact == NodeContact.Connected)
             return Healthy;
         // All nodes lose the managers together, so one broken site must not take the others out of the load balancer.
-        // A stopped daemon concerns only this node, and the others know where the site's tasks have gone.
+        // A stopped daemon affects only this node, and the other nodes have the site's current tasks.
         var sites = await _backends.ReadAsync(table);
         return sites.AreAllGone || (!hasDaemon && sites.IsRemoteOneGone) ? Outdated : Healthy;
     }

@@ -2,10 +2,10 @@ using Microsoft.Extensions.Primitives;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>A refusal by an authentication service.</summary>
+/// <summary>An authentication service's denial, which is passed on to the client.</summary>
 internal sealed record RelayedResponse(ImmutableArray<(string Name, StringValues Values)> Headers, byte[] Body);
 
-/// <summary>A response that the proxy creates itself. Clients are strangers, so it names no service or task.</summary>
+/// <summary>A response that the proxy creates itself. Clients are untrusted, so it names no service or task.</summary>
 internal sealed record LocalReply(int Status, string Text)
 {
     public static readonly LocalReply InvalidTarget = new(400, "invalid request target");

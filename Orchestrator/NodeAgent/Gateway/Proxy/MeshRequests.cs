@@ -13,7 +13,7 @@ internal static class MeshRequests
         if (upstream is null && table.ByAlias.TryGetValue(destination, out var target))
             (upstream, exchange.Alias) = (target.Choose(exchange.Client.Text), target.Alias);
 
-        // A connection stays here after its port has left the mesh, until the caller is made to reconnect.
+        // A connection still reaches the proxy after its port has left the mesh, so the caller must reconnect.
         if (upstream?.Service.Http.MeshPorts.Contains(exchange.Port) != true || exchange.Alias is { IsFormer: true })
             exchange.CloseAfterResponse();
         if (upstream is null)

@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy;
 
-/// <summary>What requests share: the current table, and the state of the process.</summary>
+/// <summary>The state that all requests share: the current routing table, and the state of the process.</summary>
 internal sealed class ProxyState(string instance, TimeProvider time)
 {
     private readonly Lock _applying = new();
@@ -52,7 +52,7 @@ internal sealed class ProxyState(string instance, TimeProvider time)
             Unrouted = Interlocked.Read(ref _unrouted),
             Load = !request.WantsLoad ? null : new ProxyLoad
             {
-                Services = [.. table.Upstreams.Values.Select(one => one.Load).Where(load => load.Admitted > 0)],
+                Services = [.. table.Upstreams.Values.Select(item => item.Load).Where(load => load.Admitted > 0)],
             },
         };
     }

@@ -33,7 +33,7 @@ internal sealed class ResponseCompressor() : ResponseCompressionProvider(CreateS
             || !base.ShouldCompressResponse(context) || GetCompressionProvider(context) is null)
             return false;
 
-        // HTTP/1.0 has no chunks, so without the length, nginx takes a response that was cut short for a whole one.
+        // HTTP/1.0 has no chunks, so without the length, nginx mistakes a truncated response for a complete one.
         if (response.ContentLength is not null && HttpProtocol.IsHttp10(context.Request.Protocol))
             return false;
 

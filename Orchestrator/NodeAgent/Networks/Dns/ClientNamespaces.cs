@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// The network namespaces of DNS clients whose queries are forwarded from within. Each entry is a symbolic link
-/// <c>OWNER@ADDRESS@HASH</c> to the namespace, in memory, so that it outlives the daemon and the helper.
+/// The network namespaces from which clients' DNS queries are forwarded. Each entry is a symbolic link
+/// <c>OWNER@ADDRESS@HASH</c> to the namespace, on an in-memory file system, so it outlives the daemon and the helper.
 /// </summary>
 internal sealed class ClientNamespaces(string namesFile)
 {
@@ -16,7 +16,7 @@ internal sealed class ClientNamespaces(string namesFile)
     private readonly ConcurrentDictionary<IPAddress, string> _located = new();
 
     /// <param name="owner">id of the engine's endpoint, or of a process task</param>
-    /// <param name="path">of the namespace, which need not exist yet</param>
+    /// <param name="path">the path of the namespace, which need not exist yet</param>
     internal void Add(string owner, IPAddress address, string path)
     {
         Directory.CreateDirectory(_directory);
@@ -25,7 +25,7 @@ internal sealed class ClientNamespaces(string namesFile)
         File.CreateSymbolicLink(Path.Combine(_directory, $"{owner}@{address}@{StableHash.Of(path):x16}"), path);
     }
 
-    /// <summary>The thread that creates a process task's namespace ends, so the namespace's identity is kept.</summary>
+    /// <summary>Stores the namespace's inode instead of a path, because the thread that created it will exit.</summary>
     internal void Add(string owner, IPAddress address, int thread) => Add(
         owner, address, IdentityOf($"/proc/{thread}/ns/net") ?? throw new IOException("the task's process has ended"));
 
@@ -70,11 +70,11 @@ internal sealed class ClientNamespaces(string namesFile)
         Directory.Exists(_directory) ? Directory.GetFileSystemEntries(_directory, pattern) : [];
 }
 
-/// <param name="Address">of the entry that was looked up</param>
-/// <param name="Addresses">of all entries for this namespace: an attached container has one per network</param>
+/// <param name="Address">the address of the entry that was looked up</param>
+/// <param name="Addresses">the addresses of all its entries: an attached container has one per network</param>
 internal sealed record ClientNamespace(string Path, IPAddress Address, ImmutableArray<IPAddress> Addresses)
 {
-    /// <summary>It also has routes through an interface of another driver, such as a bridge.</summary>
+    /// <summary>Whether it also has routes through an interface of another driver, such as a bridge.</summary>
     /// <exception cref="NetworkException">the namespace is gone</exception>
     internal bool HasEngineNetwork()
     {

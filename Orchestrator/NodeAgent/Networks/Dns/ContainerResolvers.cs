@@ -8,13 +8,13 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 internal sealed class ContainerResolvers(
     NetworkPrograms programs, ClientNamespaces namespaces, HelperWork work, TimeProvider time)
 {
-    /// <summary>Well below the time that an engine takes to configure a new namespace and start its process.</summary>
+    /// <summary>For standalone containers. Well below the time that an engine takes to start their process.</summary>
     private static readonly TimeSpan GuestPoll = TimeSpan.FromMilliseconds(2);
 
     /// <summary>Until the rules are in place, the engine forwards a task's queries to its gateway.</summary>
     private static readonly TimeSpan TaskPoll = TimeSpan.FromMilliseconds(50);
 
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan NamespaceTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Endpoints whose namespace does not exist yet.</summary>
     private readonly ConcurrentDictionary<string, bool> _waiting = new(StringComparer.Ordinal);
@@ -48,7 +48,7 @@ internal sealed class ContainerResolvers(
         }
         catch (NetworkException)
         {
-            // The rules went with the namespace.
+            // The rules were deleted with the namespace.
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class ContainerResolvers(
     {
         _waiting[endpoint] = true;
         var start = time.GetTimestamp();
-        while (_waiting.ContainsKey(endpoint) && !Exists(sandbox) && time.GetElapsedTime(start) < Limit)
+        while (_waiting.ContainsKey(endpoint) && !Exists(sandbox) && time.GetElapsedTime(start) < NamespaceTimeout)
             await Task.Delay(poll, time, CancellationToken.None);
         if (_waiting.TryRemove(endpoint, out _))
             await programs.RunAsync(sandbox, ResolverRedirect.Command, rules, CancellationToken.None);

@@ -57,7 +57,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
 
     /// <summary>Queries the engine's resolver in a container's network namespace.</summary>
     /// <returns>null if the resolver does not respond</returns>
-    internal async Task<byte[]?> AskEngineAsync(string space, DnsQuery query, bool isStream, CancellationToken ct)
+    internal async Task<byte[]?> QueryEngineAsync(string space, DnsQuery query, bool isStream, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(EngineTimeout, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
@@ -168,7 +168,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         && answered.End == query.End && answered.Type == query.Type
         && Ascii.EqualsIgnoreCase(answered.Question[..^4], query.Question[..^4]);
 
-    private static bool IsConclusive(byte[] reply) => (reply[3] & DnsReply.ReasonBits) is 0 or DnsReply.Unknown;
+    private static bool IsConclusive(byte[] reply) => (reply[3] & DnsReply.RcodeMask) is 0 or DnsReply.Unknown;
 
     private sealed record Preference(IPEndPoint Server, long Since);
 }

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// <param name="Networks">in search order; empty for an unknown sender</param>
 internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, ClientNamespace? Namespace)
 {
-    /// <summary>Null unless some names have a meaning of their own for the sender.</summary>
+    /// <summary>Null unless some names resolve differently for this sender.</summary>
     internal DnsCaller? Caller { get; init; }
 
     /// <summary>Queries can carry data out of an internal network. An unknown sender may be on one.</summary>
@@ -17,7 +17,7 @@ internal sealed record DnsOrigin(NamedNetwork[] Networks, DnsClient? Client, Cli
         var client = table.Clients.GetValueOrDefault(sender.ToString());
         var space = client is null ? null : namespaceOf(sender);
 
-        // An attached container joins each network separately: only its namespace ties its addresses together.
+        // A standalone container (guest) joins each network separately: only its namespace links its addresses.
         var networks = client is { IsGuest: true } && space is not null
             ? space.Addresses.SelectMany(NetworksOf).OrderBy(network => network.Name, StringComparer.Ordinal)
             : NetworksOf(sender);

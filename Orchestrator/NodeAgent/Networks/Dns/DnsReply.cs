@@ -14,7 +14,7 @@ internal static class DnsReply
     internal const int Refused = 5;
 
     /// <summary>The RCODE mask for the header's fourth byte.</summary>
-    internal const int ReasonBits = 0x0f;
+    internal const int RcodeMask = 0x0f;
 
     /// <summary>The TC bit in the header's third byte: the client must repeat the query over TCP.</summary>
     internal const byte TruncatedBit = 0x02;
@@ -37,13 +37,13 @@ internal static class DnsReply
     private const int NamePointer = 0xc000 | DnsQuery.HeaderBytes;
 
     /// <summary>An EDNS OPT record with only the UDP payload size.</summary>
-    private static ReadOnlySpan<byte> Extension => [0, 0, 41, 0x04, 0xd0, 0, 0, 0, 0, 0, 0];
+    private static ReadOnlySpan<byte> OptRecord => [0, 0, 41, 0x04, 0xd0, 0, 0, 0, 0, 0, 0];
 
     /// <summary>Includes as many records as fit. A truncated reply has the TC bit, for a retry over TCP.</summary>
     /// <param name="room">the maximum reply size in bytes</param>
     internal static byte[] Answer(DnsQuery query, IEnumerable<DnsRecord> records, int room)
     {
-        var extension = query.IsExtended ? Extension : [];
+        var extension = query.IsExtended ? OptRecord : [];
         var reply = new List<byte>(query.Message.Span[..query.End].ToArray());
         var (count, flags) = (0, IsReply | IsAuthority | RecursionAvailable);
         foreach (var record in records)

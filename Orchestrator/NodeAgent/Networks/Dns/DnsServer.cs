@@ -13,7 +13,7 @@ internal sealed class DnsServer(
     /// <summary>Concurrent connections and forwarded queries per task. Any excess is dropped, and retried.</summary>
     private const int MaxPerClient = 500;
 
-    private static readonly TimeSpan Idle = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, int> _open = [];
@@ -22,21 +22,21 @@ internal sealed class DnsServer(
     internal async Task ServeDatagramsAsync(Socket socket, CancellationToken ct)
     {
         var buffer = new byte[MaxQueryBytes];
-        var anyone = new IPEndPoint(IPAddress.Any, 0);
+        var anySender = new IPEndPoint(IPAddress.Any, 0);
         try
         {
             while (true)
-                Take(await socket.ReceiveFromAsync(buffer, SocketFlags.None, anyone, ct));
+                Handle(await socket.ReceiveFromAsync(buffer, SocketFlags.None, anySender, ct));
         }
         catch (OperationCanceledException)
         {
             // A connected socket gets no new queries: they go to the other socket on this port (SO_REUSEPORT).
             await socket.ConnectAsync(socket.LocalEndPoint!, CancellationToken.None);
             while (socket.Poll(TimeSpan.Zero, SelectMode.SelectRead))
-                Take(await socket.ReceiveFromAsync(buffer, SocketFlags.None, anyone, CancellationToken.None));
+                Handle(await socket.ReceiveFromAsync(buffer, SocketFlags.None, anySender, CancellationToken.None));
         }
 
-        void Take(SocketReceiveFromResult received)
+        void Handle(SocketReceiveFromResult received)
         {
             var client = (IPEndPoint)received.RemoteEndPoint;
             var message = buffer[..received.ReceivedBytes];
@@ -55,15 +55,15 @@ internal sealed class DnsServer(
         try
         {
             while (true)
-                Take(await listener.AcceptAsync(ct));
+                Handle(await listener.AcceptAsync(ct));
         }
         catch (OperationCanceledException)
         {
             while (listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
-                Take(await listener.AcceptAsync(CancellationToken.None));
+                Handle(await listener.AcceptAsync(CancellationToken.None));
         }
 
-        void Take(Socket connection)
+        void Handle(Socket connection)
         {
             if (connection.RemoteEndPoint is not IPEndPoint client
                 || !Begin(client.Address, () => ServeAsync(connection, client.Address, ct)))
@@ -76,7 +76,7 @@ internal sealed class DnsServer(
         using (connection)
             do
             {
-                using var idle = new CancellationTokenSource(Idle, time);
+                using var idle = new CancellationTokenSource(IdleTimeout, time);
                 if (await DnsStream.ReadAsync(connection, idle.Token) is not { } message)
                     return;
                 var origin = originOf(client);
@@ -86,7 +86,7 @@ internal sealed class DnsServer(
                     : decision.Reply;
                 if (reply is null)
                     return;
-                using var slow = new CancellationTokenSource(Idle, time);
+                using var slow = new CancellationTokenSource(IdleTimeout, time);
                 await DnsStream.WriteAsync(connection, reply, slow.Token);
             }
             while (!ct.IsCancellationRequested);
@@ -114,10 +114,10 @@ internal sealed class DnsServer(
                 return false;
             _open[client] = open + 1;
         }
-        work.Begin(AnswerAsync());
+        work.Begin(RunAndReleaseAsync());
         return true;
 
-        async Task AnswerAsync()
+        async Task RunAndReleaseAsync()
         {
             try
             {

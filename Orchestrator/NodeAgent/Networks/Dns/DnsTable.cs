@@ -4,24 +4,24 @@ using System.Text.Json.Serialization;
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// Who may ask for which names. The daemon replaces the file that holds it; the process that answers reads it again
-/// then.
+/// The DNS names of a node's networks, and which clients may resolve them. The daemon replaces the file that holds the
+/// table, and the process that serves DNS then reloads it.
 /// </summary>
 public sealed record DnsTable
 {
-    /// <summary>By the address of a task: the networks that it is on, by number, in search order.</summary>
+    /// <summary>By client address: the numbers of the client's networks, in search order.</summary>
     public Dictionary<string, int[]> Askers { get; init; } = [];
 
-    /// <summary>By address: askers for which the host's name servers are not the upstream servers.</summary>
+    /// <summary>By client address: the upstream settings of clients that do not use the host's name servers.</summary>
     public Dictionary<string, DnsClient> Clients { get; set; } = [];
 
-    /// <summary>By address: tasks for which some names have a meaning of their own.</summary>
+    /// <summary>By client address: the tasks for which some names resolve differently.</summary>
     public Dictionary<string, DnsCaller> Callers { get; set; } = [];
 
-    /// <summary>By a network's number.</summary>
+    /// <summary>By network number.</summary>
     public Dictionary<int, NamedNetwork> Networks { get; init; } = [];
 
-    /// <exception cref="FormatException">it is none</exception>
+    /// <exception cref="FormatException">the file is not a valid table</exception>
     internal static DnsTable Read(Stream file)
     {
         try
@@ -35,25 +35,25 @@ public sealed record DnsTable
     }
 }
 
-/// <summary>Where an asker's queries for names outside the cluster go.</summary>
+/// <summary>Where a client's queries for names outside the cluster are sent.</summary>
 /// <param name="Servers">the service's <c>--dns</c> addresses</param>
-/// <param name="AsksEngine">the engine's resolver is first: it knows names on the engine's own networks</param>
-/// <param name="IsGuest">an attached container</param>
+/// <param name="AsksEngine">query the engine's resolver first: it has the names on the engine's own networks</param>
+/// <param name="IsGuest">the client is a standalone container, not a task</param>
 public sealed record DnsClient(string[] Servers, bool AsksEngine = false, bool IsGuest = false);
 
 /// <summary>The names of one network.</summary>
 public sealed record NamedNetwork
 {
-    /// <summary><c>NAME.NETWORK</c> means this one only.</summary>
+    /// <summary>The network's name: <c>NAME.NETWORK</c> is resolved on this network only.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>Who is on no other kind of network gets no answers from outside.</summary>
+    /// <summary>The queries of a client that is only on internal networks are not forwarded from the host.</summary>
     public bool Internal { get; init; }
 
     /// <summary>By name in lower case: a service, an alias, <c>tasks.NAME</c>, a task.</summary>
     public Dictionary<string, NamedAddresses> Names { get; init; } = [];
 
-    /// <summary>Of the plain names, as users write it; null if there are none.</summary>
+    /// <summary>The namespace of the unqualified names, as users write it; null if there are none.</summary>
     public string? Namespace { get; init; }
 
     /// <summary>By <c>DNSNAME.NAMESPACE</c>, in the order of preference; null if the node has none.</summary>
@@ -64,7 +64,7 @@ public sealed record NamedNetwork
 /// <param name="Self">null without a subdomain</param>
 public sealed record DnsCaller(string Stack, DnsSelf? Self, DnsOwnService? Service = null);
 
-/// <summary>What the names of its own service mean to a task, instead of the ready tasks.</summary>
+/// <summary>The addresses to which a task's own service name resolves for it, instead of the ready tasks.</summary>
 /// <param name="Addresses">by the network's name</param>
 public sealed record DnsOwnService(string Id, Dictionary<string, NamedAddresses> Addresses);
 
@@ -84,11 +84,9 @@ public sealed record DnsHost(NamedAddresses Addresses, bool IsListed, bool HasSu
 /// <param name="Label"><c>_NAME._PROTOCOL</c></param>
 public sealed record DnsPort(string Label, int Number);
 
-/// <summary>What a name stands for.</summary>
-/// <param name="V4">IPv4 addresses</param>
-/// <param name="V6">IPv6 addresses</param>
-/// <param name="IsVirtual">it stays as long as the service does</param>
-/// <param name="IsTask">the name of one task: what its address is called</param>
+/// <summary>The addresses to which a name resolves.</summary>
+/// <param name="IsVirtual">a virtual IP, which is stable for the service's lifetime</param>
+/// <param name="IsTask">the name of one task, which reverse lookups return</param>
 /// <param name="IsService">the name or an alias of a service, which also resolves with its namespace</param>
 public sealed record NamedAddresses(
     string[] V4, string[] V6, bool IsVirtual = false, bool IsTask = false, bool IsService = false)

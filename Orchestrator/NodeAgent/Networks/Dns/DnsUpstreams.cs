@@ -4,7 +4,7 @@ using Orchestrator.NodeAgent.Networks.HelperProcess;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Chooses the servers for a name that is not the cluster's.</summary>
+/// <summary>Chooses the upstream servers for a name outside the cluster.</summary>
 /// <param name="engine">the engine's settings; null on a host whose tasks are processes</param>
 internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>? engine)
 {
@@ -16,7 +16,7 @@ internal sealed class DnsUpstreams(DnsForwarder forwarder, HelperFile<DnsConfig>
         if (origin is { Client: { } client, Namespace: { } space } && !forwarder.HasSent(query))
         {
             if (client.AsksEngine && (!origin.IsInternal || space.HasEngineNetwork())
-                && await forwarder.AskEngineAsync(space.Path, query, isStream, ct) is { } reply)
+                && await forwarder.QueryEngineAsync(space.Path, query, isStream, ct) is { } reply)
                 return reply;
 
             // IPv6 servers are queried from the host, which the isolation of an internal network does not cover.

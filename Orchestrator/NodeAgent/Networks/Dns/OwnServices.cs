@@ -2,7 +2,7 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
 /// A task may bind or dial its service's name before it is ready, as a container does under Docker Compose. The name
-/// leads to the task itself if it is the only replica, and to the starting replicas while none is ready. Pure.
+/// resolves to the task itself if it is the only replica, and to the starting replicas while none is ready. Pure.
 /// </summary>
 internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, RoutedNetwork> carried)
 {
@@ -11,7 +11,7 @@ internal sealed class OwnServices(NetworkView view, Dictionary<NetworkId, Routed
 
     private readonly ILookup<ServiceId, RoutedTask> _tasks = view.Tasks.Values.ToLookup(task => task.Service);
 
-    /// <returns>null if the names mean the same to the task as to other clients</returns>
+    /// <returns>null if the names resolve for the task as for other clients</returns>
     public DnsOwnService? Of(ServiceId? id, NetworkAddress[] own)
     {
         if (view.Services.GetValueOrDefault(id?.Value ?? "") is not { } service

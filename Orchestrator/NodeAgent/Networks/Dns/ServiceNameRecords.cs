@@ -2,7 +2,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
-/// <summary>Derives the DNS data of service names. Pure.</summary>
+/// <summary>Derives the DNS records of service names, which correspond to Kubernetes Services. Pure.</summary>
 internal static class ServiceNameRecords
 {
     /// <inheritdoc cref="NamedNetwork.ServiceNames"/>
@@ -12,14 +12,13 @@ internal static class ServiceNameRecords
             .OrderByDescending(name => name.Spec.Name.Equals(name.Spec.DnsName, StringComparison.OrdinalIgnoreCase))
             .ThenBy(name => name.CreatedAt)
             .GroupBy(name => $"{name.Spec.DnsName.ToLowerInvariant()}.{Namespaces.FromStored(name.Namespace)}")
-            .ToDictionary(same => same.Key, same => same.Select(name => Of(name, network, backends)).ToArray());
+            .ToDictionary(group => group.Key, group => group.Select(name => Of(name, network, backends)).ToArray());
 
-    /// <summary>Its host name is its last alias. Until it has one, its address stands in, as in Kubernetes.</summary>
+    /// <summary>A task's host name is its last alias. Without one, its address is used, as in Kubernetes.</summary>
     internal static string HostOf(RoutedTask task, NetworkAddress address) =>
         task.Aliases.LastOrDefault()?.ToLowerInvariant() ?? address.Address.Replace('.', '-');
 
-    /// <summary>The virtual addresses of its services' primaries. With several, clients must name the service.
-    /// </summary>
+    /// <summary>The virtual IPs of its services' primaries. With several, clients must name the service.</summary>
     private static NetworkAddress[] PrimariesOf(RoutedName name, NameBackends backends) =>
     [
         .. backends.ServicesOf(name).SelectMany(service => service.Endpoints)
@@ -32,9 +31,9 @@ internal static class ServiceNameRecords
         var tasks = backends.TasksOf(name).ToArray();
         var hosts = tasks.Where(task => task.IsPublished || name.Spec.PublishNotReady)
             .GroupBy(task => HostOf(task.Task, task.Address))
-            .ToDictionary(same => same.Key, same =>
+            .ToDictionary(group => group.Key, group =>
             {
-                var best = same.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
+                var best = group.GroupBy(task => DnsTables.Rank(task.Task)).MinBy(ranked => ranked.Key)!;
                 var subdomain = best.First().Task.Subdomain;
                 return new DnsHost(
                     DnsTables.Named(best.Select(task => task.Address), network), best.First().IsPublished,

@@ -1,12 +1,12 @@
 namespace Orchestrator.NodeAgent.Networks.Dns;
 
 /// <summary>
-/// Gives each namespace its own names on a shared network. A plain name never leads to another namespace, so no
-/// service can capture the traffic of another team's.
+/// Gives each namespace its own DNS names on a shared network. An unqualified name never resolves to another namespace,
+/// so no service can capture the traffic of another team's service.
 /// </summary>
 internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
 {
-    /// <summary>Follows <c>NAME.NAMESPACE</c>.</summary>
+    /// <summary>The suffix after <c>NAME.NAMESPACE</c>.</summary>
     internal const string Domain = "swarmnet.internal";
 
     private readonly Dictionary<(NetworkId, string), int> _numbers = [];
@@ -20,15 +20,15 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
         var names = new Dictionary<string, NamedAddresses>(StringComparer.Ordinal);
         foreach (var space in services.Select(group => group.Key).Union(tasks.Select(group => group.Key)))
         {
-            var plain = _plain[(network.Id, space)] = DnsTables.NamesOn(network, services[space], tasks[space]);
-            foreach (var (name, addresses) in plain)
+            var local = _plain[(network.Id, space)] = DnsTables.NamesOn(network, services[space], tasks[space]);
+            foreach (var (name, addresses) in local)
                 names[$"{name}{SuffixOf(space)}"] = addresses;
         }
         return names;
     }
 
-    /// <summary>The table's entry for a client. Those of single namespaces have negative numbers.</summary>
-    /// <param name="space">null while the managers have not reported the client, which then gets no plain names</param>
+    /// <summary>The key of the client's network in the table. The per-namespace views have negative keys.</summary>
+    /// <param name="space">the client's namespace; null until the managers report it: no unqualified names then</param>
     public int NumberOf(RoutedNetwork network, string? space)
     {
         if (!network.IsShared || space is null)
@@ -37,7 +37,7 @@ internal sealed class SharedNetworkNames(DnsTable table, NetworkView view)
             return number;
         var (common, names) = (table.Networks[network.Number], _plain.GetValueOrDefault((network.Id, space)) ?? []);
         var suffix = SuffixOf(space);
-        // Reverse lookups return the plain names of the client's own namespace.
+        // Reverse lookups return the unqualified names of the client's own namespace.
         foreach (var (name, addresses) in common.Names)
             names[name] = name.EndsWith(suffix, StringComparison.Ordinal)
                 ? addresses with { IsTask = false }

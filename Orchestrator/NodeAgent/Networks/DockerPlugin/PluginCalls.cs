@@ -10,13 +10,13 @@ namespace Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 /// <summary>
 /// Implements Docker's remote network driver API. Stateless: a container's attachment is stored in the options that
-/// the daemon gave it, and then in its interface's alias.
+/// the daemon gave it, and then in its interface's alias. A guest is a standalone container, not a task.
 /// </summary>
 internal sealed class PluginCalls(
     Connector connector, HelperFile<DnsTable> names, PluginGuests guests, ContainerResolvers resolvers, HelperLog log)
 {
     /// <summary>The daemon retries a container start when the engine's error contains this prefix.</summary>
-    private const string TryAgain = "swarmnet: try again: ";
+    private const string RetryPrefix = "swarmnet: try again: ";
 
     private const int ToGateway = 0;
     private const int OnLink = 1;
@@ -37,7 +37,7 @@ internal sealed class PluginCalls(
         }
         catch (Exception e) when (e is NetworkException or IOException)
         {
-            return Refuse(TryAgain + e.Message);
+            return Refuse(RetryPrefix + e.Message);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or KeyNotFoundException)
         {
@@ -146,7 +146,7 @@ internal sealed class PluginCalls(
             routes.Add(Route($"{attachment.Subnet6}", ToGateway, $"{attachment.Gateway6}"));
         }
 
-        var answer = new JsonObject
+        var response = new JsonObject
         {
             ["InterfaceName"] = new JsonObject
             {
@@ -158,16 +158,16 @@ internal sealed class PluginCalls(
         // The engine publishes ports through the network with the default route only. Without a gateway from us it
         // keeps the container's bridge for that, or adds docker_gwbridge, as it does in Swarm mode.
         if (origin.Client is { IsGuest: true })
-            answer["DisableGatewayService"] = origin.IsInternal;
+            response["DisableGatewayService"] = origin.IsInternal;
         else if (!attachment.IsGate)
-            answer["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own
+            response["DisableGatewayService"] = true; // or the engine adds an interface to a bridge of its own
         else
         {
-            answer["Gateway"] = attachment.Gateway.ToString();
+            response["Gateway"] = attachment.Gateway.ToString();
             if (attachment.Gateway6 is not null)
-                answer["GatewayIPv6"] = attachment.Gateway6.ToString();
+                response["GatewayIPv6"] = attachment.Gateway6.ToString();
         }
-        return answer;
+        return response;
     }
 
     private static JsonObject Route(string destination, int kind, string? hop = null)

@@ -32,9 +32,9 @@ public sealed record GuestAnswer(string Attachment = "", string Error = "")
 [JsonSerializable(typeof(GuestAnswer))]
 public sealed partial class GuestJson : JsonSerializerContext;
 
-/// <summary>Sends requests to the daemon on behalf of standalone containers.</summary>
+/// <summary>Sends requests to the daemon on behalf of guests, which are standalone containers.</summary>
 /// <param name="socket">path of the daemon's socket</param>
-/// <param name="work">runs leaves in the background, because a waiting engine stops no containers</param>
+/// <param name="work">runs leave requests in the background, because a waiting engine stops no containers</param>
 internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider time)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
@@ -42,10 +42,10 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
     /// <exception cref="PluginException">the join is rejected, or the daemon does not respond</exception>
     internal async Task<Attachment> JoinAsync(string endpoint, string network, CancellationToken ct)
     {
-        GuestAnswer answer;
+        GuestAnswer response;
         try
         {
-            answer = await RequestAsync(new GuestQuestion(Join: endpoint, Network: network), ct);
+            response = await RequestAsync(new GuestQuestion(Join: endpoint, Network: network), ct);
         }
         catch (Exception e) when (e is IOException or SocketException or JsonException)
         {
@@ -54,12 +54,12 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
                 + "start swarmnet) and try again. If it is running, check that the network is attachable", e);
         }
 
-        // The engine stores the text. The driver's name in it tells the daemon which containers to start again.
-        if (answer.Error.Length > 0)
-            throw new PluginException($"swarmnet: {answer.Error}");
-        return Attachment.Parse(answer.Attachment)
+        // The engine stores the error. The daemon uses the driver's name in it to find the containers to restart.
+        if (response.Error.Length > 0)
+            throw new PluginException($"swarmnet: {response.Error}");
+        return Attachment.Parse(response.Attachment)
             ?? throw new PluginException(
-                $"the swarmnet daemon returned '{answer.Attachment}', which is not a valid address");
+                $"the swarmnet daemon returned '{response.Attachment}', which is not a valid address");
     }
 
     /// <summary>Failures are ignored: a daemon that was down reconciles the endpoints when it starts.</summary>
@@ -79,17 +79,17 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
     private async Task<GuestAnswer> RequestAsync(GuestQuestion request, CancellationToken ct)
     {
         using var timer = new CancellationTokenSource(RequestTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, timer.Token);
         using var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), either.Token);
+            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), linked.Token);
             await using var stream = new NetworkStream(connection);
             var payload = JsonSerializer.SerializeToUtf8Bytes(request, GuestJson.Default.GuestQuestion);
-            await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], either.Token);
+            await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], linked.Token);
             using var reader = new StreamReader(stream);
-            var answer = await reader.ReadLineAsync(either.Token) ?? throw new IOException("no response");
-            return JsonSerializer.Deserialize(answer, GuestJson.Default.GuestAnswer)
+            var response = await reader.ReadLineAsync(linked.Token) ?? throw new IOException("no response");
+            return JsonSerializer.Deserialize(response, GuestJson.Default.GuestAnswer)
                 ?? throw new IOException("no response");
         }
         catch (OperationCanceledException e) when (!ct.IsCancellationRequested)

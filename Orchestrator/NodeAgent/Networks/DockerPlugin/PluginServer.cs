@@ -42,8 +42,8 @@ internal sealed class PluginServer(PluginCalls calls, HelperWork work, TimeProvi
         {
             if (await ReceiveAsync(connection, ct) is not { } request)
                 return [];
-            return await calls.AnswerAsync(request, ct) is { } answer
-                ? Response("200 OK", answer)
+            return await calls.AnswerAsync(request, ct) is { } json
+                ? Response("200 OK", json)
                 : Response("404 Not Found", "{\"Err\":\"this driver does not support this call\"}");
         }
         catch (FormatException e)

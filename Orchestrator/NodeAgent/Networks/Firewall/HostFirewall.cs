@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings settings)
 {
     /// <summary>Both programs print this for rules that were written with nft.</summary>
-    private const string NotOurs = "use 'nft' tool";
+    private const string NftOnlyMessage = "use 'nft' tool";
 
     private const string Ipv6Program = "ip6tables";
     private static readonly ImmutableArray<string> Programs = ["iptables", Ipv6Program];
@@ -28,14 +28,14 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
             await ApplyAsync(Plan, ct);
         }
 
-        IEnumerable<string> Plan(string program, string[] listing) => Opening(program, listing, innerPort);
+        IEnumerable<string> Plan(string program, string[] listing) => OpenCommands(program, listing, innerPort);
     }
 
     /// <returns>whether all required rules exist</returns>
     internal async Task<bool> IsOpenAsync(int innerPort, CancellationToken ct)
     {
-        foreach (var program in Present())
-            if (Opening(program, await RulesAsync(program, ct), innerPort).Any())
+        foreach (var program in InstalledPrograms())
+            if (OpenCommands(program, await RulesAsync(program, ct), innerPort).Any())
                 return false;
         return true;
     }
@@ -43,14 +43,14 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
     internal Task CloseAsync(CancellationToken ct) =>
         ApplyAsync((_, listing) => FirewallPlan.Close(listing, settings.TunnelDevice), ct);
 
-    private IEnumerable<string> Opening(string program, string[] listing, int innerPort) =>
+    private IEnumerable<string> OpenCommands(string program, string[] listing, int innerPort) =>
         FirewallPlan.Open(listing, program == Ipv6Program, settings.TunnelDevice, innerPort);
 
     private async Task ApplyAsync(Func<string, string[], IEnumerable<string>> plan, CancellationToken ct)
     {
-        foreach (var program in Present())
+        foreach (var program in InstalledPrograms())
             foreach (var command in plan(program, await RulesAsync(program, ct)))
-                await programs.RunAsync(settings.HostSpace, [program, "-w", .. command.Split(' ')], "", ct);
+                await programs.RunAsync(settings.HostNetns, [program, "-w", .. command.Split(' ')], "", ct);
     }
 
     /// <returns>empty for a firewall that was written with nft, which its administrator must open</returns>
@@ -58,14 +58,14 @@ internal sealed class HostFirewall(NetworkPrograms programs, NodeNetworkSettings
     {
         try
         {
-            return (await programs.RunAsync(settings.HostSpace, [program, "-w", "-S"], "", ct)).Split('\n');
+            return (await programs.RunAsync(settings.HostNetns, [program, "-w", "-S"], "", ct)).Split('\n');
         }
-        catch (NetworkException e) when (e.Message.Contains(NotOurs, StringComparison.Ordinal))
+        catch (NetworkException e) when (e.Message.Contains(NftOnlyMessage, StringComparison.Ordinal))
         {
             return [];
         }
     }
 
-    private IEnumerable<string> Present() =>
+    private IEnumerable<string> InstalledPrograms() =>
         Programs.Where(program => (settings.HasIpv6 || program != Ipv6Program) && ProgramFiles.Has(program));
 }

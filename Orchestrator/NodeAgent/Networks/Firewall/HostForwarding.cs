@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Networks.Firewall;
 /// alone. For any other, a filter is installed first.
 /// </summary>
 /// <remarks>
-/// The filter's text is kept in a file in memory, which lasts as long as the sysctl does. The file tells later daemons
-/// that forwarding was not enabled by the host's owner.
+/// The filter's text is kept in a file in memory, which lasts as long as the sysctl does. The file shows later daemons
+/// that swarmnet enabled forwarding, not the host's administrator.
 /// </remarks>
 internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettings settings)
 {
@@ -31,7 +31,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     {
         foreach (var family in Families)
         {
-            var isOff = await WordsAsync($"cat {family.Sysctl}", ct) is ["0"];
+            var isOff = await ShellAsync($"cat {family.Sysctl}", ct) is ["0"];
             if (isOff && family == Ipv4 && await IsEngineStartingAsync(ct))
                 continue;
             var file = FileOf(family);
@@ -41,9 +41,9 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
                 await File.WriteAllTextAsync(file, await FilterAsync(family, ct), ct);
             }
             if (File.Exists(file))
-                await programs.RunAsync(settings.HostSpace, ["nft", "-f", file], "", ct);
+                await programs.RunAsync(settings.HostNetns, ["nft", "-f", file], "", ct);
             if (isOff)
-                await WordsAsync($"{(family == Ipv6 ? KeepAdvertisements : "")}\necho 1 >{family.Sysctl}", ct);
+                await ShellAsync($"{(family == Ipv6 ? KeepAdvertisements : "")}\necho 1 >{family.Sysctl}", ct);
         }
     }
 
@@ -55,11 +55,11 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
         foreach (var family in Families.Where(family => File.Exists(FileOf(family))))
         {
             if (await File.ReadAllTextAsync(FileOf(family), ct) != Filter(family, [], [])
-                || await WordsAsync(ListBridges(family), ct) is not [])
+                || await ShellAsync(ListBridges(family), ct) is not [])
                 continue;
-            await WordsAsync($"echo 0 >{family.Sysctl}", ct);
+            await ShellAsync($"echo 0 >{family.Sysctl}", ct);
             await programs.RunAsync(
-                settings.HostSpace, ["nft", "-f", "-"],
+                settings.HostNetns, ["nft", "-f", "-"],
                 $"add table {family.Name} {Table}\ndelete table {family.Name} {Table}\n", ct);
             File.Delete(FileOf(family));
         }
@@ -71,12 +71,12 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     /// </summary>
     private async Task<bool> IsEngineStartingAsync(CancellationToken ct) =>
         Environment.TickCount64 < settings.EngineBootTime.TotalMilliseconds
-        && !(await WordsAsync("ls ipv4/conf", ct)).Contains("docker0");
+        && !(await ShellAsync("ls ipv4/conf", ct)).Contains("docker0");
 
     private async Task<string> FilterAsync(Family family, CancellationToken ct) => Filter(
         family,
-        await WordsAsync($"grep -slx 1 ipv{family.Version}/conf/*/{family.DeviceSysctl} | cut -d/ -f3", ct),
-        await WordsAsync(ListBridges(family) + " | sed -E '/^(docker.*|br-[0-9a-f]{12})$/d'", ct));
+        await ShellAsync($"grep -slx 1 ipv{family.Version}/conf/*/{family.DeviceSysctl} | cut -d/ -f3", ct),
+        await ShellAsync(ListBridges(family) + " | sed -E '/^(docker.*|br-[0-9a-f]{12})$/d'", ct));
 
     /// <summary>
     /// A command that lists the bridges with an address of the family. <c>ip -6 addr</c> cannot filter by type.
@@ -89,7 +89,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
 
     /// <summary>
     /// Bridges that Docker, Podman or libvirt set up later must work: these programs would have enabled forwarding
-    /// themselves. Over IPv4 their guests are reached by DNAT, over IPv6 directly.
+    /// themselves. Over IPv4 their containers and VMs are reached by DNAT, over IPv6 directly.
     /// </summary>
     /// <param name="routing">devices for which the owner enabled forwarding individually</param>
     /// <param name="lanBridges">
@@ -121,11 +121,11 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
     private string FileOf(Family family) => Path.Combine(
         settings.MemoryDirectory, $"forward-{family.Name}-{StableHash.Of(settings.DataDirectory):x16}");
 
-    private async Task<string[]> WordsAsync(string script, CancellationToken ct) =>
-        (await programs.RunAsync(settings.HostSpace, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], "", ct))
+    private async Task<string[]> ShellAsync(string script, CancellationToken ct) =>
+        (await programs.RunAsync(settings.HostNetns, ["sh", "-c", $"cd /proc/sys/net || exit 1\n{script}"], "", ct))
             .Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
-    /// <param name="Name">in nftables</param>
+    /// <param name="Name">the family's name in nftables</param>
     /// <param name="DeviceSysctl">enables forwarding for one device while <paramref name="Sysctl"/> is 0</param>
     private sealed record Family(string Name, int Version, string Sysctl, string DeviceSysctl);
 }

@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.Firewall;
 
 /// <summary>
-/// The host's nftables rules: they send published ports to the router, and keep the client's address. All rules are
-/// replaced in one transaction that keeps the table and its hooks, so no packet sees a partial rule set.
+/// The host's nftables rules: they send published ports to the router (the network namespace for overlay traffic), and
+/// keep the client's address. One transaction replaces all rules but keeps the hooks, so no packet sees a partial set.
 /// </summary>
 /// <remarks>
 /// A late or out-of-window packet from a client is not translated (see <see cref="RouterRules"/>), and the host would
@@ -104,7 +104,7 @@ internal static class HostRules
     private static string TrustedSources(bool isIpv6) =>
         string.Join(", ", UplinkRange.All.Where(range => range.IsIpv6 == isIpv6).Select(range => range.TrustedSource));
 
-    /// <summary>To follow <see cref="Text"/>. See <see cref="UplinkRange.TrustedSource"/>.</summary>
+    /// <summary>Rules to append to <see cref="Text"/>. See <see cref="UplinkRange.TrustedSource"/>.</summary>
     /// <param name="ports">the gateway's ports</param>
     internal static string TrustedProxies(
         ProxySettings? gateway, ImmutableArray<uint> ports, UplinkRange range4, UplinkRange range6)
@@ -122,7 +122,7 @@ internal static class HostRules
 
     /// <param name="everywhere">ports that are sent to the router on every address of the host</param>
     /// <param name="single">ports that are published on one address</param>
-    /// <param name="excepted">addresses at which a program of the host keeps a port</param>
+    /// <param name="excepted">addresses at which a program on the host already uses a port</param>
     /// <param name="hasNamespaces">tasks outside the default namespace run here</param>
     internal static string Text(
         IEnumerable<LocalPortKey> everywhere, IEnumerable<LocalPort> single, IEnumerable<LocalPortKey> excepted,
@@ -138,17 +138,17 @@ internal static class HostRules
         foreach (var ports in single.ToLookup(port => port.Entry4 is not null))
         {
             var family = ports.Key ? 4 : 6;
-            Add($"at{family}", ports.Select(port => $"{Place(port.Key)} : {Entry(port)}"));
-            Add($"single{family}", ports.Select(port => Place(port.Key)));
+            Add($"at{family}", ports.Select(port => $"{KeyOf(port.Key)} : {Entry(port)}"));
+            Add($"single{family}", ports.Select(port => KeyOf(port.Key)));
         }
         foreach (var ports in excepted.ToLookup(port => VethPair.Family(port.Address!)))
-            Add($"except{ports.Key}", ports.Select(Place));
+            Add($"except{ports.Key}", ports.Select(KeyOf));
         return text.ToString();
 
         IPAddress Entry(LocalPort port) =>
             port.Entry4 is null ? range6.Translate(port.Entry6!) : range4.Translate(port.Entry4);
 
-        static string Place(LocalPortKey port) => $"{port.Address} . {ProtocolName.Of(port.Protocol)} . {port.Number}";
+        static string KeyOf(LocalPortKey port) => $"{port.Address} . {ProtocolName.Of(port.Protocol)} . {port.Number}";
 
         void Add(string set, IEnumerable<string> elements)
         {

@@ -15,7 +15,7 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
     private HashSet<LocalPortKey> _published = [];
     private HashSet<LocalPortKey> _excepted = [];
 
-    /// <param name="excepted">addresses at which a program of the host keeps a published port</param>
+    /// <param name="excepted">addresses at which a program on the host already uses a published port</param>
     /// <param name="rulesWereLost">flows may have started while the host had no rules</param>
     internal async Task ResetAsync(
         IEnumerable<LocalPortKey> published, IEnumerable<LocalPortKey> excepted, bool rulesWereLost,
@@ -24,9 +24,9 @@ internal sealed class HostUdpFlows(NetworkPrograms programs, NodeNetworkSettings
         var (ports, exceptions) = (UdpOf(published), UdpOf(excepted));
         if (ports.SetEquals(_published) && exceptions.SetEquals(_excepted) && (!rulesWereLost || ports.Count == 0))
             return;
-        var own = HostDevice.Read(await programs.RunAsync(settings.HostSpace, ["ip", "-j", "addr", "show"], "", ct))
+        var own = HostDevice.Read(await programs.RunAsync(settings.HostNetns, ["ip", "-j", "addr", "show"], "", ct))
             .SelectMany(device => device.Addresses).ToHashSet();
-        var table = new Conntrack(programs, settings.HostSpace);
+        var table = new Conntrack(programs, settings.HostNetns);
         foreach (var family in Conntrack.Families(settings.HasIpv6))
             await table.DeleteMatchingAsync(
                 family,

@@ -48,14 +48,14 @@ internal sealed record LocalPortPlan(
     internal LocalPortPlan Next(ImmutableArray<PublishedTask> tasks)
     {
         var wanted = tasks.SelectMany(task => task.Ports, (task, port) => (Task: task, Port: port))
-            .Where(claim => claim.Port is { Mode: PublishMode.Host, Published: > 0 })
-            .DistinctBy(claim => KeyOf(claim.Port))
+            .Where(pair => pair.Port is { Mode: PublishMode.Host, Published: > 0 })
+            .DistinctBy(pair => KeyOf(pair.Port))
             .ToArray();
-        var entries = EntriesOf([.. wanted.Select(claim => AddressOf(claim.Port)).OfType<IPAddress>()]);
-        var fits = wanted.ToLookup(claim => AddressOf(claim.Port) is not { } address || entries.ContainsKey(address));
+        var entries = EntriesOf([.. wanted.Select(pair => AddressOf(pair.Port)).OfType<IPAddress>()]);
+        var fits = wanted.ToLookup(pair => AddressOf(pair.Port) is not { } address || entries.ContainsKey(address));
         return new LocalPortPlan(
-            [.. fits[true].Select(claim => Create(claim.Task, claim.Port, entries))], entries,
-            [.. fits[false].Select(claim => KeyOf(claim.Port))]);
+            [.. fits[true].Select(pair => Create(pair.Task, pair.Port, entries))], entries,
+            [.. fits[false].Select(pair => KeyOf(pair.Port))]);
     }
 
     private static LocalPort Create(
@@ -85,9 +85,9 @@ internal sealed record LocalPortPlan(
         foreach (var address in addresses.Where(address => !entries.ContainsKey(address))
             .OrderBy(address => $"{address}", StringComparer.Ordinal))
         {
-            var first = (int)(StableHash.Of($"{address}") % OverlayAddresses.MostEntries);
-            var free = Enumerable.Range(first, OverlayAddresses.MostEntries)
-                .Select(place => OverlayAddresses.Entry(place % OverlayAddresses.MostEntries, address.AddressFamily))
+            var first = (int)(StableHash.Of($"{address}") % OverlayAddresses.EntryLimit);
+            var free = Enumerable.Range(first, OverlayAddresses.EntryLimit)
+                .Select(index => OverlayAddresses.Entry(index % OverlayAddresses.EntryLimit, address.AddressFamily))
                 .FirstOrDefault(taken.Add);
             if (free is not null)
                 entries = entries.Add(address, free);

@@ -22,12 +22,12 @@ internal sealed partial class AttachmentRepair(AgentContext agent, KnownNetworks
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.AttachmentRepair");
     private readonly Signal _wake = new(agent.Clock);
 
-    /// <summary>Interfaces that the engine does not know, each with the timestamp since when.</summary>
+    /// <summary>Interfaces without an endpoint in the engine, each with the timestamp of its first detection.</summary>
     private Dictionary<string, long> _unknown = [];
 
     private volatile bool _hasNetworks;
 
-    /// <summary>The managers have sent a network update.</summary>
+    /// <summary>Call after a network update from the managers. Starts the repairs once a network exists.</summary>
     public void Look()
     {
         if (_hasNetworks || known.Told?.Networks.Values.Any(network => network.ForeignDriver.Length == 0) != true)

@@ -9,8 +9,8 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Networks.Guests;
 
 /// <summary>
-/// Attaches standalone containers to attachable networks, as with <c>docker run --network</c>. The managers allocate
-/// the address, and release it when the container leaves.
+/// Attaches guests (standalone containers) to attachable networks, as with <c>docker run --network</c>. The managers
+/// allocate the address, and release it when the container leaves.
 /// </summary>
 internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster, KnownNetworks known)
 {
@@ -23,19 +23,19 @@ internal sealed partial class GuestDesk(AgentContext agent, ManagerRoster roster
     private readonly ConcurrentDictionary<string, bool> _joined = new(StringComparer.Ordinal);
 
     /// <summary>Failures are returned in the response, with a message for the engine's user.</summary>
-    public async Task<GuestAnswer> AnswerAsync(GuestQuestion question, CancellationToken ct)
+    public async Task<GuestAnswer> AnswerAsync(GuestQuestion message, CancellationToken ct)
     {
         try
         {
-            if (question.Leave.Length == 0)
-                return new GuestAnswer(Attachment: await JoinAsync(question.Join, question.Network, ct));
-            if (_joined.ContainsKey(question.Leave) || known.Told?.Guests.ContainsKey(question.Leave) == true)
-                await LeaveAsync(question.Leave, ct);
+            if (message.Leave.Length == 0)
+                return new GuestAnswer(Attachment: await JoinAsync(message.Join, message.Network, ct));
+            if (_joined.ContainsKey(message.Leave) || known.Told?.Guests.ContainsKey(message.Leave) == true)
+                await LeaveAsync(message.Leave, ct);
             return new GuestAnswer();
         }
         catch (Exception e) when (e is NetworkException or JoinException or RuntimeException)
         {
-            LogRefused(question.Join + question.Leave, e.Message);
+            LogRefused(message.Join + message.Leave, e.Message);
             return new GuestAnswer(Error: e.Message);
         }
     }

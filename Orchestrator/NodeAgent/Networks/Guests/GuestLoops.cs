@@ -2,11 +2,11 @@ using Orchestrator.NodeAgent.Sessions;
 
 namespace Orchestrator.NodeAgent.Networks.Guests;
 
-/// <summary>The agent's loops for attached containers.</summary>
+/// <summary>The agent's loops for guests: standalone containers that are attached to cluster networks.</summary>
 internal sealed class GuestLoops
 {
     private readonly AgentContext _agent;
-    private readonly GuestDesk _desk;
+    private readonly GuestDesk _attacher;
     private readonly GuestServer _server;
     private readonly GuestNames _names;
     private readonly AttachmentRepair _repair;
@@ -14,13 +14,13 @@ internal sealed class GuestLoops
     public GuestLoops(AgentContext agent, ManagerRoster roster, KnownNetworks known)
     {
         _agent = agent;
-        _desk = new GuestDesk(agent, roster, known);
-        _server = new GuestServer(agent, _desk, known);
-        _names = new GuestNames(agent, _desk, known);
+        _attacher = new GuestDesk(agent, roster, known);
+        _server = new GuestServer(agent, _attacher, known);
+        _names = new GuestNames(agent, _attacher, known);
         _repair = new AttachmentRepair(agent, known);
     }
 
-    /// <summary>The managers have sent a network update.</summary>
+    /// <summary>Wakes the loops after a network update from the managers.</summary>
     public void Look()
     {
         _server.Look();
@@ -32,6 +32,6 @@ internal sealed class GuestLoops
 
     /// <returns>the loops, which run until cancelled</returns>
     public Task[] Start(CancellationToken ct) => _agent.Runtime.Attachments is { } engine
-        ? [_desk.RunAsync(ct), _server.RunAsync(ct), _names.RunAsync(engine, ct), _repair.RunAsync(engine, ct)]
+        ? [_attacher.RunAsync(ct), _server.RunAsync(ct), _names.RunAsync(engine, ct), _repair.RunAsync(engine, ct)]
         : [];
 }

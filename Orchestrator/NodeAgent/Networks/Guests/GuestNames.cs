@@ -6,12 +6,12 @@ using Orchestrator.NodeAgent.Runtime;
 namespace Orchestrator.NodeAgent.Networks.Guests;
 
 /// <summary>
-/// Reports the DNS names of attached containers to the managers. A network driver is not told them, so they are read
-/// from the engine once the container has started.
+/// Reports the DNS names of guests (standalone containers) to the managers. A network driver does not receive them, so
+/// they are read from the engine once the container has started.
 /// </summary>
-internal sealed partial class GuestNames(AgentContext agent, GuestDesk desk, KnownNetworks known)
+internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher, KnownNetworks known)
 {
-    /// <summary>Between two checks of all containers, which find those that were renamed.</summary>
+    /// <summary>The interval for checking all containers, which finds those that were renamed.</summary>
     internal static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
     /// <summary>Grows linearly while a container is starting, which usually takes less than a second.</summary>
@@ -21,7 +21,7 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk desk, Kno
     private readonly Signal _changed = new(agent.Clock);
     private volatile ImmutableSortedDictionary<string, RoutedTask>? _seen;
 
-    /// <summary>The managers have sent a network update.</summary>
+    /// <summary>Call after a network update from the managers.</summary>
     public void Look()
     {
         if (!ReferenceEquals(known.Told?.Guests, _seen))
@@ -50,7 +50,7 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk desk, Kno
         }
     }
 
-    /// <returns>false when it has to be retried</returns>
+    /// <returns>false if the report must be retried</returns>
     private async Task<bool> ReportAsync(IEngineAttachments engine, RoutedTask[] guests, CancellationToken ct)
     {
         if (guests.Length == 0)
@@ -79,7 +79,7 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk desk, Kno
     {
         try
         {
-            await desk.NameAsync(guest, names, ct);
+            await attacher.NameAsync(guest, names, ct);
             return true;
         }
         catch (JoinException e)
@@ -97,7 +97,7 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk desk, Kno
     {
         if (guest.Name.Length == 0 || (await agent.Network.EndpointsAsync(ct)).Any(guest.Id.Value.StartsWith))
             return false;
-        await desk.LeaveAsync(guest.Id.Value, ct);
+        await attacher.LeaveAsync(guest.Id.Value, ct);
         return true;
     }
 

@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 namespace Orchestrator.NodeAgent.Networks.Guests;
 
-/// <summary>Serves the network helper's requests on a socket: one line of JSON each way.</summary>
-internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, KnownNetworks known)
+/// <summary>Serves the network helper's requests for guests (standalone containers), one JSON line each way.</summary>
+internal sealed partial class GuestServer(AgentContext agent, GuestDesk attacher, KnownNetworks known)
 {
     private const int Concurrency = 8;
 
@@ -58,14 +58,14 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
         {
             using var connection = await listener.AcceptAsync(ct);
             using var limit = new CancellationTokenSource(Limit, agent.Clock);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
             try
             {
                 await using var stream = new NetworkStream(connection);
-                if (await ReadAsync(stream, either.Token) is not { } request)
+                if (await ReadAsync(stream, linked.Token) is not { } request)
                     continue;
-                var answer = await AnswerAsync(request, either.Token, ct);
-                var text = JsonSerializer.SerializeToUtf8Bytes(answer, GuestJson.Default.GuestAnswer);
+                var response = await AnswerAsync(request, linked.Token, ct);
+                var text = JsonSerializer.SerializeToUtf8Bytes(response, GuestJson.Default.GuestAnswer);
                 await stream.WriteAsync((byte[])[.. text, (byte)'\n'], ct);
             }
             catch (Exception e) when (!ct.IsCancellationRequested
@@ -80,7 +80,7 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk desk, Kn
     {
         try
         {
-            return await desk.AnswerAsync(request, limited);
+            return await attacher.AnswerAsync(request, limited);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

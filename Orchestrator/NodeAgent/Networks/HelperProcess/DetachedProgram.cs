@@ -7,22 +7,22 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 /// Starts a process of this program that outlives its parent. It closes its output when it is ready, and writes only
 /// the reason for a failure.
 /// </summary>
-/// <param name="Settings">its environment</param>
+/// <param name="Settings">its environment variables</param>
 internal sealed record DetachedProgram(
     string Binary, ImmutableArray<string> Arguments, IReadOnlyList<(string Name, string Value)> Settings)
 {
     private const int MaxErrorLength = 4096;
 
-    private static readonly TimeSpan StartLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Completes when it is ready or has exited. It cannot be cancelled, because nobody would know of the process.
+    /// Completes when the process is ready or has exited. Not cancellable, because the process would go untracked.
     /// </summary>
-    /// <param name="space">path of its network namespace; empty for our own</param>
-    /// <returns>the error is usually empty</returns>
+    /// <param name="space">the path of its network namespace; empty for the current one</param>
+    /// <returns>the process id, and its error output, which is usually empty</returns>
     internal async Task<(int Pid, string Error)> StartAsync(string space, TimeProvider time)
     {
-        using var timeout = new CancellationTokenSource(StartLimit, time);
+        using var timeout = new CancellationTokenSource(StartTimeout, time);
         var start = ChildProcess.Helper(Binary, Arguments, Settings, Environment.GetEnvironmentVariable("DOTNET_ROOT"));
         ChildProcess? started = null;
         NamespaceThread.Run(space, () => started = ChildProcess.Start(start));
@@ -38,7 +38,7 @@ internal sealed record DetachedProgram(
         catch (OperationCanceledException)
         {
             process.Kill();
-            return (process.Id, $"no response within {StartLimit.TotalSeconds} seconds");
+            return (process.Id, $"no response within {StartTimeout.TotalSeconds} seconds");
         }
     }
 

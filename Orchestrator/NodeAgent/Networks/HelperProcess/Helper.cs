@@ -17,7 +17,7 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 public sealed class Helper
 {
     /// <summary>The interval for checking whether this helper is still needed.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>The time that in-flight requests get at shutdown.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(8);
@@ -113,7 +113,7 @@ public sealed class Helper
     /// <summary>Completes when another helper has taken over, or the node has left its cluster.</summary>
     private async Task UntilReplacedAsync(CancellationToken ct)
     {
-        using var timer = new PeriodicTimer(Pause, _time);
+        using var timer = new PeriodicTimer(CheckInterval, _time);
         HelperRecord? current;
         do
         {

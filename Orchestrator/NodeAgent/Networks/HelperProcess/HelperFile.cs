@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 internal sealed class HelperFile<T>(string path, T empty, Func<Stream, T> read, HelperLog log)
 {
     private readonly Lock _lock = new();
-    private FileStamp? _mark;
+    private FileStamp? _stamp;
     private T _content = empty;
 
     /// <summary>The current content. If the file is missing or corrupt, the previous content is kept.</summary>
@@ -13,12 +13,12 @@ internal sealed class HelperFile<T>(string path, T empty, Func<Stream, T> read, 
     {
         get
         {
-            var mark = FileStamp.Of(path);
+            var stamp = FileStamp.Of(path);
             lock (_lock)
             {
-                if (mark is null || mark == _mark)
+                if (stamp is null || stamp == _stamp)
                     return _content;
-                _mark = mark;
+                _stamp = stamp;
                 try
                 {
                     using var file = File.OpenRead(path);

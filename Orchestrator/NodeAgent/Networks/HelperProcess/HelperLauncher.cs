@@ -7,7 +7,7 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>A small heap, one garbage collector, no diagnostics server, no tiers of compilation.</summary>
+    /// <summary>A small heap, workstation GC, no diagnostics server and no tiered compilation.</summary>
     private static readonly (string Name, string Value)[] Settings =
     [
         ("DOTNET_gcServer", "0"), ("DOTNET_gcConcurrent", "0"), ("DOTNET_GCgen0size", "80000"),
@@ -16,8 +16,8 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
     ];
 
     /// <summary>
-    /// Ensures that a helper from this binary serves this router. An outdated helper is replaced without dropping a
-    /// request. Cheap when there is nothing to do.
+    /// Ensures that a helper from this binary serves the router's network namespace. An outdated helper is replaced
+    /// without dropping a request. Cheap when there is nothing to do.
     /// </summary>
     /// <exception cref="NetworkException">the helper fails to start</exception>
     public async Task EnsureAsync(CancellationToken ct)
@@ -33,7 +33,7 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
             throw new NetworkException($"the network helper failed to start: {error}");
     }
 
-    /// <summary>The node leaves its cluster. Returns when the helper has ended, if there was one.</summary>
+    /// <summary>Stops the helper, if there is one, when the node leaves its cluster.</summary>
     public async Task EndAsync()
     {
         await EndAsync(HelperRecord.Load(options.RecordFile), time);
@@ -56,7 +56,7 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
         }
     }
 
-    /// <summary>A recreated router has a new inode, while the helper's sockets are still in the old one.</summary>
+    /// <summary>A hash of the helper's setup. A recreated router has a new inode, and needs new sockets.</summary>
     private string Kind()
     {
         var parts = $"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}";

@@ -18,7 +18,7 @@ public sealed record HelperOptions(
     /// <summary>The runtime directory of the proxy that the helper restarts; empty for none.</summary>
     public string ProxyDirectory { get; init; } = "";
 
-    /// <summary>The socket on which the daemon serves each <see cref="GuestQuestion"/>.</summary>
+    /// <summary>The socket on which the daemon serves standalone containers' join and leave requests.</summary>
     public string GuestSocket => Path.Combine(Directory, GuestFile);
 
     internal string RecordFile => Path.Combine(Directory, "helper");

@@ -38,13 +38,13 @@ internal static class HelperSockets
     internal static Socket OpenPlugin(string path)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-        var beside = $"{path}.{Environment.ProcessId}";
-        File.Delete(beside);
+        var temporary = $"{path}.{Environment.ProcessId}";
+        File.Delete(temporary);
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        socket.Bind(new UnixDomainSocketEndPoint(beside));
-        File.SetUnixFileMode(beside, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        socket.Bind(new UnixDomainSocketEndPoint(temporary));
+        File.SetUnixFileMode(temporary, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         socket.Listen();
-        File.Move(beside, path, overwrite: true);
+        File.Move(temporary, path, overwrite: true);
         return socket;
     }
 }

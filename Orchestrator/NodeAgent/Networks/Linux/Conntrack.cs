@@ -5,7 +5,7 @@ using System.Net.Sockets;
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
 /// <summary>The connection tracking table of a network namespace.</summary>
-/// <param name="space">path of the namespace; empty: our own</param>
+/// <param name="space">the path of the network namespace; empty for the current one</param>
 internal sealed class Conntrack(NetworkPrograms programs, string space)
 {
     internal static string[] Families(bool hasIpv6) => hasIpv6 ? ["ipv4", "ipv6"] : ["ipv4"];
@@ -78,7 +78,7 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
 }
 
 /// <summary>An entry of the connection tracking table.</summary>
-/// <param name="State">of TCP; empty for other protocols</param>
+/// <param name="State">the TCP state; empty for other protocols</param>
 /// <param name="Destination">the address that the client sent to</param>
 /// <param name="Port">the port that the client sent to; 0 for protocols without ports</param>
 /// <param name="ReplySource">the server after NAT</param>
@@ -97,18 +97,18 @@ internal sealed record Flow(
     /// <param name="line"><c>tcp 6 29 SYN_SENT src=CLIENT dst=… sport=… dport=… src=SERVER dst=… …</c></param>
     internal static Flow? Parse(string line)
     {
-        var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return IPAddress.TryParse(Values("dst=").FirstOrDefault(), out var destination)
             && IPAddress.TryParse(Values("src=").LastOrDefault(), out var server)
             && IPAddress.TryParse(Values("dst=").Last(), out var client)
             ? new Flow(
-                (ProtocolType)Number(words[1]), words[0] == "tcp" ? words[3] : "", destination,
+                (ProtocolType)Number(fields[1]), fields[0] == "tcp" ? fields[3] : "", destination,
                 Number(Values("dport=").FirstOrDefault("0")), new IPEndPoint(server, (int)Last("sport=")),
                 new IPEndPoint(client, (int)Last("dport=")), Last("mark="))
             : null;
 
         IEnumerable<string> Values(string key) =>
-            words.Where(word => word.StartsWith(key, StringComparison.Ordinal)).Select(word => word[key.Length..]);
+            fields.Where(word => word.StartsWith(key, StringComparison.Ordinal)).Select(word => word[key.Length..]);
 
         uint Last(string key) => Number(Values(key).LastOrDefault("0"));
 

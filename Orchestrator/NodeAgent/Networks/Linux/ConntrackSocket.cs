@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Networks.Linux;
 /// is no safeguard, because it is a hash of that tuple and of a memory address that the kernel reuses. Only the reply
 /// tuple contains the server.
 /// </remarks>
-/// <param name="space">path of the namespace; empty: our own</param>
+/// <param name="space">the path of the network namespace; empty for the current one</param>
 internal sealed class ConntrackSocket(string space) : IDisposable
 {
     // From linux/netlink.h.
@@ -45,7 +45,7 @@ internal sealed class ConntrackSocket(string space) : IDisposable
     private const byte SynSent = 1;
     private const byte CloseInitiator = 4;
 
-    /// <summary>Of <c>nlmsghdr</c> and <c>nfgenmsg</c>, which precede the attributes.</summary>
+    /// <summary>The length of <c>nlmsghdr</c> and <c>nfgenmsg</c>, which precede the attributes.</summary>
     private const int HeadersLength = HeaderLength + 4;
 
     private const byte Family4 = 2;

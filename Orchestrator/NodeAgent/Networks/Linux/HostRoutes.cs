@@ -17,7 +17,7 @@ public static class HostRoutes
         [IPNetwork.Parse("0.0.0.0/8"), IPNetwork.Parse("127.0.0.0/8"), IPNetwork.Parse("169.254.0.0/16")];
 
     /// <summary>Reads all routing tables. Needs neither root nor a program.</summary>
-    /// <param name="space">path of the host's network namespace; empty: our own</param>
+    /// <param name="space">the path of the host's network namespace; empty for the current one</param>
     /// <returns>empty if the kernel does not show them</returns>
     public static ImmutableArray<string> Read(string space = "")
     {
@@ -39,10 +39,10 @@ public static class HostRoutes
         var (address, routes) = ("", new HashSet<IPNetwork>());
         foreach (var line in trie.Take(MaxLines))
         {
-            var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (words is ["|--", var leaf])
+            var fields = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            if (fields is ["|--", var leaf])
                 address = leaf;
-            else if (words is [var length, _, "UNICAST" or "LOCAL", ..]
+            else if (fields is [var length, _, "UNICAST" or "LOCAL", ..]
                 && IPNetwork.TryParse(address + length, out var route) && route.PrefixLength >= ShortestPrefix
                 && !Ignored.Any(ignored => ignored.Contains(route.BaseAddress)))
                 routes.Add(route);

@@ -7,21 +7,21 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
 /// <summary>
-/// Makes sockets and starts programs in a network namespace: they belong to the one of the thread that makes them, and
-/// that thread is good for nothing else afterwards.
+/// Creates sockets and starts programs in a network namespace. They inherit the namespace of the creating thread, so
+/// each call uses a new thread that enters the namespace and then exits.
 /// </summary>
 internal static class NamespaceThread
 {
-    /// <summary>With less than 128 KB left a task would be run by another thread.</summary>
+    /// <summary>With less than 128 KB of stack left, .NET would run the task on another thread.</summary>
     private const int StackBytes = 256 * 1024;
 
     private const int NetlinkFamily = 16;
     private const int Ipv6Family = 10;
     private const int Icmp = 1;
 
-    /// <param name="space">path of the namespace; empty: our own</param>
+    /// <param name="space">the path of the network namespace; empty for the current one</param>
     /// <param name="work">must be short</param>
-    /// <exception cref="NetworkException">the namespace cannot be entered, or of the work</exception>
+    /// <exception cref="NetworkException">the namespace cannot be entered, or the work failed</exception>
     internal static void Run(string space, Action work)
     {
         if (space.Length == 0)
@@ -29,20 +29,20 @@ internal static class NamespaceThread
             work();
             return;
         }
-        // A task keeps what is thrown in it; what a bare thread does not catch ends the daemon.
-        var there = new Task(() =>
+        // A task captures exceptions; an unhandled exception on a bare thread would crash the daemon.
+        var task = new Task(() =>
         {
             using var handle = File.OpenHandle(space);
             if (LibC.setns(handle, LibC.CLONE_NEWNET) != 0)
                 throw new Win32Exception();
             work();
         });
-        var thread = new Thread(() => there.RunSynchronously(TaskScheduler.Default), StackBytes);
+        var thread = new Thread(() => task.RunSynchronously(TaskScheduler.Default), StackBytes);
         thread.Start();
         thread.Join();
         try
         {
-            there.GetAwaiter().GetResult();
+            task.GetAwaiter().GetResult();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ExternalException)
         {
@@ -51,11 +51,11 @@ internal static class NamespaceThread
     }
 
     /// <summary>
-    /// A socket there, to be bound on any thread. What .NET starts for its first socket would inherit the namespace of
-    /// the thread that makes it, and take all later sockets there: so only the kernel is asked.
+    /// Opens a socket in that namespace, usable on any thread. It uses the system call directly: the threads that .NET
+    /// starts for its first socket would inherit the namespace, and put all later sockets there.
     /// </summary>
-    /// <param name="type">a raw one is for ICMP</param>
-    /// <exception cref="NetworkException">it cannot be had there</exception>
+    /// <param name="type">a raw socket is for ICMP</param>
+    /// <exception cref="NetworkException">the socket cannot be created</exception>
     internal static Socket OpenSocket(string space, SocketType type) => new(
         new SafeSocketHandle(Open(space, LibC.AF_INET, type, type == SocketType.Raw ? Icmp : 0), ownsHandle: true));
 
@@ -94,15 +94,15 @@ internal static class NamespaceThread
 
     private static int Open(string space, int family, SocketType type, int protocol)
     {
-        var (made, error) = (-1, 0);
+        var (fd, error) = (-1, 0);
         Run(space, () =>
         {
-            // .NET has the kernel's numbers for these three.
-            made = LibC.socket(family, (int)type | LibC.O_CLOEXEC, protocol);
-            error = made < 0 ? Errno.Last : 0;
+            // .NET's SocketType has the kernel's values for stream, datagram and raw sockets.
+            fd = LibC.socket(family, (int)type | LibC.O_CLOEXEC, protocol);
+            error = fd < 0 ? Errno.Last : 0;
         });
-        return made >= 0
-            ? made
+        return fd >= 0
+            ? fd
             : throw new NetworkException($"cannot create a socket in {space}: {Marshal.GetPInvokeErrorMessage(error)}");
     }
 }

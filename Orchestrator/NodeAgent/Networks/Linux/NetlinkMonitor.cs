@@ -40,7 +40,7 @@ internal sealed class NetlinkMonitor : IDisposable
     }
 
     /// <summary>Links, addresses, routes, routing rules, and the sysctls for forwarding and reverse paths.</summary>
-    /// <param name="space">path of the namespace; empty: our own</param>
+    /// <param name="space">the path of the network namespace; empty for the current one</param>
     public static NetlinkMonitor ForRouting(string space) => new(
         space, RouteProtocol, Links, Addresses4, Routes4, Rules4, Sysctls4, Addresses6, Routes6, Rules6, Sysctls6);
 

@@ -9,24 +9,23 @@ public sealed class NetworkPrograms(TimeProvider time)
     private const int MaxErrorLength = 2000;
     private static readonly TimeSpan RunTimeout = TimeSpan.FromSeconds(30);
 
-    /// <param name="space">path of the network namespace that it runs in; empty: our own</param>
+    /// <param name="space">the path of the network namespace that it runs in; empty for the current one</param>
     /// <param name="input">its standard input</param>
     /// <returns>its standard output</returns>
     /// <exception cref="NetworkException">the program is missing, fails, or times out</exception>
     public Task<string> RunAsync(string space, ImmutableArray<string> command, string input, CancellationToken ct) =>
         RunAfterAsync(Task.CompletedTask, space, command, input, ct);
 
-    /// <summary>The program loads while <paramref name="earlier"/> runs, and gets its input once that has succeeded.
-    /// </summary>
+    /// <summary>Starts the program at once, but sends its input only after <paramref name="earlier"/>.</summary>
     /// <inheritdoc cref="RunAsync"/>
     public async Task<string> RunAfterAsync(
         Task earlier, string space, ImmutableArray<string> command, string input, CancellationToken ct)
     {
         using var process = Start(space, command);
         await earlier;
-        var answer = await process.CaptureAsync(input, RunTimeout, time, ct)
+        var result = await process.CaptureAsync(input, RunTimeout, time, ct)
             ?? throw new NetworkException($"{command[0]} did not finish within {RunTimeout.TotalSeconds} seconds");
-        return answer.ExitCode == 0 ? answer.Output : throw Failed(command, answer.Errors);
+        return result.ExitCode == 0 ? result.Output : throw Failed(command, result.Errors);
     }
 
     /// <summary>A child inherits the network namespace of the starting thread, so no wrapper is needed.</summary>

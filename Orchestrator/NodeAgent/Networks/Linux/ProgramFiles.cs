@@ -9,7 +9,7 @@ internal static class ProgramFiles
     private static readonly ImmutableArray<string> Folders =
         ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
-    /// <summary>With the Debian packages that hold them.</summary>
+    /// <summary>The required programs, each with its Debian package.</summary>
     private static readonly ImmutableArray<(string Program, string Package)> Needed =
         [("ip", "iproute2"), ("bridge", "iproute2"), ("tc", "iproute2"), ("nft", "nftables"),
             ("conntrack", "conntrack"), ("nsenter", "util-linux")];

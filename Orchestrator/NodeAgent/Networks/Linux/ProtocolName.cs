@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
-/// <summary>Protocols of published ports as rules and people name them.</summary>
+/// <summary>The names of port protocols, as used in nftables rules and in messages.</summary>
 internal static class ProtocolName
 {
     internal static string Of(PortProtocol protocol) => protocol switch

@@ -16,7 +16,7 @@ internal static class TcpListeners
     private const byte Ipv4 = 2, Ipv6 = 10;
     private const int HeaderBytes = 16, RequestBytes = 72, SocketIdBytes = 48, DatagramBytes = 8192;
 
-    /// <param name="space">path of the network namespace; empty: our own</param>
+    /// <param name="space">the path of the network namespace; empty for the current one</param>
     /// <returns>null if the namespace cannot be entered, or the kernel lacks tcp_diag</returns>
     public static List<IPEndPoint>? In(string space)
     {

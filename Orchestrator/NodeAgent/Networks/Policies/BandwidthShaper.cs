@@ -35,7 +35,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     private bool _hasLeftovers;
     private bool _isSupported;
 
-    /// <summary>The router may have been created again.</summary>
+    /// <summary>Discards the cached state, because the router may have been recreated.</summary>
     internal void Forget() => _buckets = null;
 
     /// <param name="local">the addresses of each task of this node, whether it is limited or not</param>

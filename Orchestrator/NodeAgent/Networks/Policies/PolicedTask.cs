@@ -7,10 +7,10 @@ namespace Orchestrator.NodeAgent.Networks.Policies;
 internal sealed record PolicedTask(
     TaskId Id, ServiceId Service, ImmutableArray<IPAddress> Addresses, NetworkPolicy Policy)
 {
-    /// <summary>Stands for the service of a task that the view does not list.</summary>
+    /// <summary>A placeholder for the service of a task that the view does not list.</summary>
     private static readonly ServiceId Unlisted = new("unlisted");
 
-    private static readonly NetworkPolicy Closed = new() { RestrictsCallers = true };
+    private static readonly NetworkPolicy DenyAll = new() { RestrictsCallers = true };
 
     /// <summary>Pure.</summary>
     /// <param name="previous">the last result: the tasks of a removed service keep their policy</param>
@@ -28,7 +28,7 @@ internal sealed record PolicedTask(
                 tasks.Add(new PolicedTask(task.Id, task.Service, [.. AddressesOf(task)], policy));
 
         var unlisted = desired.Joining.Values.Where(task => !task.IsGuest && !view.Tasks.ContainsKey(task.Task.Value))
-            .Select(task => before.GetValueOrDefault(task.Task) ?? CloseIfInDoubt(task, view))
+            .Select(task => before.GetValueOrDefault(task.Task) ?? DenyIfUnknown(task, view))
             .OfType<PolicedTask>().OrderBy(task => task.Id.Value, StringComparer.Ordinal).ToArray();
         if (unlisted.Length == 0)
             return [.. tasks];
@@ -43,15 +43,15 @@ internal sealed record PolicedTask(
 
     /// <summary>
     /// After a reboot without managers, the saved view may be older than a task. Its service is then unknown, so the
-    /// task is closed if any service on its networks has an allow-list.
+    /// task denies all callers if any service on its networks has an allow-list.
     /// </summary>
-    private static PolicedTask? CloseIfInDoubt(TaskNetworks task, NetworkView view) =>
+    private static PolicedTask? DenyIfUnknown(TaskNetworks task, NetworkView view) =>
         view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
             .SelectMany(service => service.Endpoints)
             .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network))
             ? new PolicedTask(
                 task.Task, Unlisted, [.. task.Networks.SelectMany(joined => Parse(joined.Address, joined.Address6))],
-                Closed)
+                DenyAll)
             : null;
 
     private static IEnumerable<IPAddress> Parse(params string[] texts) =>

@@ -18,8 +18,8 @@ internal static class ChallengeSegments
     private const byte HopLimit = 64;
     private const byte SynAck = 0x12;
 
-    /// <param name="space">path of the router's namespace</param>
-    /// <param name="flows">of one address family</param>
+    /// <param name="space">the path of the router's network namespace</param>
+    /// <param name="flows">connections of one address family</param>
     /// <exception cref="NetworkException">no raw socket is available</exception>
     internal static void Send(string space, IReadOnlyList<Flow> flows)
     {

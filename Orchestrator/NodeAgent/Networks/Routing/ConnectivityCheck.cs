@@ -24,7 +24,7 @@ internal sealed class ConnectivityCheck(
 
     /// <param name="mtu">the MTU of tasks</param>
     /// <exception cref="NetworkException">the check cannot run on this host</exception>
-    internal async Task<ImmutableArray<WayFacts>> RunAsync(NetworkView view, int mtu, CancellationToken ct)
+    internal async Task<ImmutableArray<PeerPath>> RunAsync(NetworkView view, int mtu, CancellationToken ct)
     {
         // Nodes without tasks have no router, or are down.
         var nodes = view.Tasks.Values.Select(task => task.Node).Distinct()
@@ -37,7 +37,7 @@ internal sealed class ConnectivityCheck(
         var pathMtus = await FindPathMtuAsync([.. replied.Keys.Except(atFullMtu.Keys)], MinMtu, mtu, ct);
         return
         [
-            .. nodes.Select(node => new WayFacts(
+            .. nodes.Select(node => new PeerPath(
                 node.Address,
                 atFullMtu.GetValueOrDefault(node.Number, pathMtus.GetValueOrDefault(node.Number)),
                 replied.ContainsKey(node.Number) || senders.Contains(node.Address))),
@@ -95,12 +95,12 @@ internal sealed class ConnectivityCheck(
     }
 
     private Task<string> NftAsync(string text, CancellationToken ct) =>
-        programs.RunAsync(settings.HostSpace, ["nft", "-f", "-"], text, ct);
+        programs.RunAsync(settings.HostNetns, ["nft", "-f", "-"], text, ct);
 
     private async Task<IEnumerable<string>> ElementsAsync(string set, CancellationToken ct)
     {
         var listing = await programs.RunAsync(
-            settings.HostSpace, ["nft", "-j", "list", "set", .. Table.Split(' '), set], "", ct);
+            settings.HostNetns, ["nft", "-j", "list", "set", .. Table.Split(' '), set], "", ct);
         using var document = JsonDocument.Parse(listing);
         return
         [

@@ -43,12 +43,12 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     }
 
     /// <summary>Connects a process's network namespace to its networks, as eth0, eth1, ….</summary>
-    /// <param name="pid">of a process in that namespace</param>
+    /// <param name="pid">the id of a process in that namespace</param>
     /// <exception cref="NetworkException">the namespace cannot be connected</exception>
     public async Task JoinAsync(TaskId task, int pid, ImmutableArray<Attachment> attachments, CancellationToken ct)
     {
-        var redirects = attachments.Where(attachment => attachment.IsGate).Select(gate => programs.RunAsync(
-            $"/proc/{pid}/ns/net", ResolverRedirect.Command, ResolverRedirect.Add(gate.Address, gate.Gateway), ct));
+        var redirects = attachments.Where(attachment => attachment.IsGate).Select(main => programs.RunAsync(
+            $"/proc/{pid}/ns/net", ResolverRedirect.Command, ResolverRedirect.Add(main.Address, main.Gateway), ct));
         await Task.WhenAll([AddAllAsync(task, pid, attachments, ct), .. redirects]);
     }
 
@@ -87,7 +87,7 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
         return LeaveAllAsync(VethPair.OuterName(endpoint), ct);
     }
 
-    /// <summary>Takes the task's process off all its networks, if it is on any.</summary>
+    /// <summary>Disconnects the task's process from all its networks, if it has any.</summary>
     public Task LeaveAsync(TaskId task, CancellationToken ct) => LeaveAllAsync(VethPair.OuterName(task), ct);
 
     /// <summary>

@@ -3,7 +3,7 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>Pings the routers of other nodes through the overlay. Their kernels respond without the daemon.</summary>
+/// <summary>Pings other nodes' router namespaces through the overlay. Their kernels respond without a daemon.</summary>
 internal sealed class DataPathProbe(TimeProvider time)
 {
     private const int Tries = 3;

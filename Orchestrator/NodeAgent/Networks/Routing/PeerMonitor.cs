@@ -12,9 +12,9 @@ internal sealed class PeerMonitor
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(4);
 
     /// <summary>The numbers of the nodes that did not respond in the last round.</summary>
-    private HashSet<int> _silent = [];
+    private HashSet<int> _unresponsive = [];
 
-    public TimeSpan Pause => _silent.Count == 0 ? Interval : RetryInterval;
+    public TimeSpan Pause => _unresponsive.Count == 0 ? Interval : RetryInterval;
 
     /// <summary>A node without tasks may have no router.</summary>
     public static ImmutableArray<int> PeersIn(NetworkView view) =>
@@ -38,11 +38,11 @@ internal sealed class PeerMonitor
         return Record(peers.Except(responses.Select(echo => echo.Node)));
     }
 
-    /// <returns>the nodes that were silent in two rounds in a row; a new node may not have its routes yet</returns>
+    /// <returns>the nodes that missed two rounds in a row; a new node may not have its routes yet</returns>
     public ImmutableArray<int> Record(IEnumerable<int> silent)
     {
-        var earlier = _silent;
-        _silent = [.. silent];
-        return [.. _silent.Intersect(earlier).Order()];
+        var earlier = _unresponsive;
+        _unresponsive = [.. silent];
+        return [.. _unresponsive.Intersect(earlier).Order()];
     }
 }

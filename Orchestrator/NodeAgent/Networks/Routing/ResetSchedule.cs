@@ -22,7 +22,7 @@ internal sealed class ResetSchedule(TimeSpan delay)
 
     /// <param name="waiting">open connections to tasks that are or were removed; all others are forgotten</param>
     /// <param name="isRefused">whether the router resets the connection when its client sends</param>
-    /// <param name="now">of a monotonic clock</param>
+    /// <param name="now">the time of a monotonic clock</param>
     /// <returns>the connections to challenge now</returns>
     internal List<Flow> Advance(IEnumerable<Flow> waiting, Func<Flow, bool> isRefused, TimeSpan now)
     {

@@ -9,9 +9,9 @@ internal static class Rotation
     /// Clients are hashed into this many buckets, each mapped to one task. Few enough to fit in a rule, and enough to
     /// give tasks nearly equal shares.
     /// </summary>
-    private const int Groups = 512;
-    private const int LargeGroups = 8192;
-    private const int Many = 64;
+    private const int Buckets = 512;
+    private const int LargeBuckets = 8192;
+    private const int LargeServiceTasks = 64;
 
     /// <summary>The same on every node, so that a client gets the same task through each of them.</summary>
     private const string Seed = "0x736e";
@@ -38,9 +38,9 @@ internal static class Rotation
     {
         if (targets.Count == 1)
             return targets[0] + suffix;
-        var groups = targets.Count < Many ? Groups : LargeGroups;
+        var buckets = targets.Count < LargeServiceTasks ? Buckets : LargeBuckets;
         var hashes = targets.Select(target => StableHash.Of(target)).ToArray();
-        return $"jhash {family} saddr mod {groups} seed {Seed} map " + Map(groups, Highest);
+        return $"jhash {family} saddr mod {buckets} seed {Seed} map " + Map(buckets, Highest);
 
         string Highest(int group)
         {
@@ -55,7 +55,7 @@ internal static class Rotation
     /// <summary>A single address with its port can be written with a dot only as the value of a map.</summary>
     internal static string OnlyEndpoint(string target) => $"numgen inc mod 1 map {{ 0 : {target} }}";
 
-    /// <summary>A condition, with a trailing space, that holds for a part of the connections or clients.</summary>
+    /// <summary>A condition, with a trailing space, that matches a fraction of the connections or clients.</summary>
     internal static string Share(int part, int whole, bool bySource, string family) => bySource
         ? $"jhash {family} saddr mod {whole} seed {Seed} < {part} "
         : $"numgen inc mod {whole} < {part} ";

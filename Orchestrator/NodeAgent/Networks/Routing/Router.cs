@@ -58,7 +58,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     /// <summary>Checks, without starting a program, what can break without a notification on the host.</summary>
     internal bool IsIntact() => HasLinkNeighbor() && HasDefaultRoute()
-        && NamespaceThread.ReadText(settings.HostSpace, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
+        && NamespaceThread.ReadText(settings.HostNetns, "/proc/sys/net/ipv4/conf/sn0/route_localnet") == "1\n";
 
     internal IEnumerable<string> ReadLinkNames() => NamespaceThread.ReadText(Space, "/proc/thread-self/net/dev")
         .Split('\n').Where(line => line.Contains(':')).Select(line => line[..line.IndexOf(':')].Trim());
@@ -88,7 +88,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
             await RemoveAsync(ct);
             await programs.RunAsync("", [.. netns.Mounts, "ip", "netns", "add", netns.Name], "", ct);
             await programs.RunAsync(
-                settings.HostSpace, Ip, $"link add sn0 type veth peer name up0 netns {netns.Path}\n", ct);
+                settings.HostNetns, Ip, $"link add sn0 type veth peer name up0 netns {netns.Path}\n", ct);
         }
         await ConfigureAsync(ct);
         if (exists && (await RouterDevicesAsync(ct)).ContainsKey("vx0"))
@@ -97,26 +97,26 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         // The alias is set last: a router without it is incomplete, and is recreated.
         if (!exists)
             await programs.RunAsync(
-                settings.HostSpace, ["ip", "link", "set", "sn0", "alias", OwnerTag + settings.DataDirectory], "", ct);
+                settings.HostNetns, ["ip", "link", "set", "sn0", "alias", OwnerTag + settings.DataDirectory], "", ct);
     }
 
     /// <summary>Restores host settings that were changed externally. Idempotent.</summary>
-    internal async Task KeepHostAsync(CancellationToken ct)
+    internal async Task RepairHostAsync(CancellationToken ct)
     {
-        await programs.RunAsync(settings.HostSpace, SetSysctls, HostSettings, ct);
+        await programs.RunAsync(settings.HostNetns, SetSysctls, HostSettings, ct);
         await new HostForwarding(programs, settings).EnableAsync(ct);
         var loopback = settings.HasIpv6 ? "route replace local ::1 dev sn0 table local metric 4096\n" : "";
-        await programs.RunAsync(settings.HostSpace, Ip, "link set sn0 up\n" + loopback, ct);
+        await programs.RunAsync(settings.HostNetns, Ip, "link set sn0 up\n" + loopback, ct);
     }
 
     /// <summary>Creates the VXLAN device, which must not exist yet.</summary>
-    internal async Task MakeLinkAsync(DataLink link, CancellationToken ct)
+    internal async Task CreateLinkAsync(DataLink link, CancellationToken ct)
     {
         // The device's UDP socket stays in the namespace in which it is created.
         var device = $"link add vx0 netns {netns.Path} address {OverlayAddresses.Mac(link.Self)} mtu {link.Mtu}";
         var local = link.Local is null ? "" : $" local {link.Local}";
         await programs.RunAsync(
-            settings.HostSpace, Ip,
+            settings.HostNetns, Ip,
             $"{device} type vxlan id {OverlayAddresses.Vxlan} dstport {link.Port}{local} nolearning\n", ct);
         await FrameAddresses.InstallAsync(programs, netns.Path, ct);
         await programs.RunAsync(netns.Path, Ip, $"""
@@ -141,7 +141,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         programs.RunAsync(netns.Path, ["ip", "link", "del", "vx0"], "", ct);
 
     /// <summary>Lists the existing chains, routes to other nodes, and gateway addresses.</summary>
-    internal async Task<RouterRemains> RemainsAsync(CancellationToken ct)
+    internal async Task<RouterRemains> ListLeftoversAsync(CancellationToken ct)
     {
         var left = new SortedDictionary<string, LinkEntry>(StringComparer.Ordinal);
         foreach (var family in settings.HasIpv6 ? new[] { "-4", "-6" } : ["-4"])
@@ -173,8 +173,8 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     internal async Task RemoveAsync(CancellationToken ct)
     {
         // Deleted first, because the kernel removes it asynchronously once its peer's namespace is deleted.
-        if ((await DevicesAsync(settings.HostSpace, ct)).ContainsKey("sn0"))
-            await programs.RunAsync(settings.HostSpace, ["ip", "link", "del", "sn0"], "", ct);
+        if ((await DevicesAsync(settings.HostNetns, ct)).ContainsKey("sn0"))
+            await programs.RunAsync(settings.HostNetns, ["ip", "link", "del", "sn0"], "", ct);
         if (File.Exists(netns.Path))
         {
             // Processes may keep the namespace alive for a while, and the device would keep its port.
@@ -198,7 +198,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Idempotent. <see cref="Uplink"/> adds the addresses and routes that depend on the host.</summary>
     private async Task ConfigureAsync(CancellationToken ct)
     {
-        await KeepHostAsync(ct);
+        await RepairHostAsync(ct);
         await programs.RunAsync(netns.Path, SetSysctls, RouterSettings, ct);
         await programs.RunAsync(netns.Path, Ip, $"""
             link set lo up
@@ -227,7 +227,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
     /// <returns>the data directory of the daemon that owns the router; null if there is no complete router</returns>
     private async Task<string?> OwnerAsync(CancellationToken ct) =>
-        (await DevicesAsync(settings.HostSpace, ct)).GetValueOrDefault("sn0")?.Alias is { } alias
+        (await DevicesAsync(settings.HostNetns, ct)).GetValueOrDefault("sn0")?.Alias is { } alias
             && alias.StartsWith(OwnerTag, StringComparison.Ordinal)
             ? alias[OwnerTag.Length..]
             : null;

@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <param name="Forwarding">for <c>bridge -batch</c></param>
 /// <param name="Links">for <c>ip -batch</c>: addresses that connections may soon go to</param>
 /// <param name="Rules">for <c>nft -f</c>: one transaction</param>
-/// <param name="Leftovers">for <c>ip -force -batch</c>: what is no longer used; some of it may be gone already</param>
+/// <param name="Leftovers">for <c>ip -force -batch</c>: removes unused entries, some of which may be gone</param>
 /// <param name="FormerNetworks">
 /// chains of removed networks, which can be deleted once no interface uses them
 /// </param>
@@ -29,11 +29,11 @@ internal sealed record RouterChange(
         foreach (var name in former[false])
             rules.Append(End(name));
         return new RouterChange(
-            Made(before.Forwarding, after.Forwarding), Made(before.Links, after.Links), rules.ToString(),
-            Removed(before.Links, after.Links), [.. former[true]]);
+            Adds(before.Forwarding, after.Forwarding), Adds(before.Links, after.Links), rules.ToString(),
+            Deletes(before.Links, after.Links), [.. former[true]]);
     }
 
-    /// <summary>A full resync, as after a daemon start: reaches the state whatever the router holds.</summary>
+    /// <summary>A full resync, as after a daemon start, which works whatever the router currently contains.</summary>
     /// <param name="found">names of the existing chains</param>
     /// <param name="left">the existing routes and addresses, each with its removal command</param>
     internal static RouterChange FromScratch(
@@ -48,7 +48,7 @@ internal sealed record RouterChange(
         foreach (var name in found.Where(name => IsOfServices(name) && !after.Chains.ContainsKey(name)))
             rules.Append($"delete chain inet sn {name}\n");
         return new RouterChange(
-            Made([], after.Forwarding), Made([], after.Links), rules.ToString(), Removed(left, after.Links),
+            Adds([], after.Forwarding), Adds([], after.Links), rules.ToString(), Deletes(left, after.Links),
             [.. found.Where(name => IsOfNetwork(name) && !after.Chains.ContainsKey(name))]);
     }
 
@@ -70,18 +70,18 @@ internal sealed record RouterChange(
     private static void AddElements(StringBuilder text, string verb, IEnumerable<RuleElement> elements)
     {
         foreach (var set in elements.GroupBy(element => element.Set))
-            foreach (var some in set.Chunk(ElementsPerLine))
+            foreach (var chunk in set.Chunk(ElementsPerLine))
                 text.Append($"{verb} element {set.Key} {{ ")
-                    .AppendJoin(", ", some.Select(element => verb == "add" ? $"{element}" : element.Key))
+                    .AppendJoin(", ", chunk.Select(element => verb == "add" ? $"{element}" : element.Key))
                     .Append(" }\n");
     }
 
-    private static string Made(SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
+    private static string Adds(SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
         string.Concat(after
             .Where(entry => !before.TryGetValue(entry.Key, out var old) || old != entry.Value)
             .Select(entry => entry.Value.Make + "\n"));
 
-    private static string Removed(
+    private static string Deletes(
         SortedDictionary<string, LinkEntry> before, SortedDictionary<string, LinkEntry> after) =>
         string.Concat(before
             .Where(entry => !after.ContainsKey(entry.Key))

@@ -2,26 +2,26 @@ using Orchestrator.NodeAgent.Networks.Linux;
 
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
-/// <summary>The network namespace of its own in which all traffic of the networks is.</summary>
-/// <param name="Path">as everybody on the host finds it</param>
+/// <summary>The router: a dedicated network namespace through which all of a node's overlay traffic passes.</summary>
+/// <param name="Path">a path to the namespace that is valid for every process on the host</param>
 public sealed record RouterNamespace(string Name, string Path)
 {
     private const string Folder = "/run/netns";
 
     /// <summary>
-    /// Words before a command that names a namespace: services of a host often see mounts of their own only, which end
-    /// with them.
+    /// A prefix for commands that add or delete a named namespace. A system service often has a private mount
+    /// namespace, whose mounts would disappear when the service exits.
     /// </summary>
     internal ImmutableArray<string> Mounts { get; init; } = [];
 
-    /// <param name="host">path of the host's network namespace; empty: our own</param>
-    /// <exception cref="NetworkException">it cannot be known</exception>
+    /// <param name="host">the path of the host's network namespace; empty for the current one</param>
+    /// <exception cref="NetworkException">the namespaces cannot be read</exception>
     internal static async Task<RouterNamespace> FindAsync(NetworkPrograms programs, string host, CancellationToken ct)
     {
         var own = (await programs.RunAsync(host, ["readlink", "/proc/self/ns/net"], "", ct)).Trim();
         if (LinkOf("/proc/1/ns/net") != own)
         {
-            // Several hosts on one machine do not meet.
+            // A unique name, so that several simulated hosts on one machine do not collide.
             var name = $"swarmnet-{new string([.. own.Where(char.IsAsciiDigit)])}";
             return new RouterNamespace(name, $"{Folder}/{name}");
         }

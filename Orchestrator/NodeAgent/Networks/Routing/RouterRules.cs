@@ -4,7 +4,8 @@ using Orchestrator.NodeAgent.Networks.Dns;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The router's static rules, for <c>nft -f</c>. They can be reapplied at any time: sets and maps keep their elements.
+/// The static rules of the router (the node's network namespace for overlay traffic), for <c>nft -f</c>. They can be
+/// reapplied at any time: sets and maps keep their elements.
 /// </summary>
 /// <remarks>
 /// <para>Connection marks: 1 to 0xffff is the node through which a client entered, 0x10000 a client that entered here,
@@ -165,5 +166,5 @@ internal static class RouterRules
 
 /// <summary>A set or map of nftables.</summary>
 /// <param name="Kind"><c>set</c> or <c>map</c></param>
-/// <param name="Name">with family and table</param>
+/// <param name="Name">including the family and table</param>
 internal sealed record RuleSet(string Kind, string Name, string Type);

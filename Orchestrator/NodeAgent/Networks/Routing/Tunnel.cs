@@ -12,7 +12,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
 
     private static readonly ImmutableArray<string> Nft = ["nft", "-f", "-"];
 
-    /// <summary>The wire address, if version 0.3 or earlier has assigned it to the device.</summary>
+    /// <summary>The in-tunnel address, if version 0.3 or earlier has assigned it to the device.</summary>
     private IPAddress? _legacy;
 
     private string Rule => $"iif {settings.TunnelDevice} table {RoutingTable}";
@@ -56,7 +56,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             await CreateAsync(ct);
         var configuration = DataPlan.Configuration(view, ReadKey().Trim());
         await programs.RunAsync(
-            settings.HostSpace, ["wg", "syncconf", settings.TunnelDevice, "/dev/stdin"], configuration, ct);
+            settings.HostNetns, ["wg", "syncconf", settings.TunnelDevice, "/dev/stdin"], configuration, ct);
         var family = local.AddressFamily;
         var own = $"{TunnelAddresses.OnHost(view.Self, family)}/{TunnelAddresses.HostRange(family).PrefixLength}";
         await IpAsync(family, $"""
@@ -70,12 +70,12 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         if (!await HasRuleAsync(family, ct))
             await IpAsync(family, $"rule add {Rule} protocol kernel", ct);
         await programs.RunAsync(
-            settings.HostSpace, Nft, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
+            settings.HostNetns, Nft, TunnelAddresses.Rules([.. view.Nodes.Keys], family, settings.TunnelDevice), ct);
         _legacy = existing?.Addresses.FirstOrDefault(TunnelAddresses.OnWire(view.Self, family).Equals);
 
         // Loose mode: decrypted packets have the nodes' addresses, which are routed through other devices.
         await programs.RunAsync(
-            settings.HostSpace, ["sh", "-c", "echo 2 >\"/proc/sys/net/ipv4/conf/$0/rp_filter\"", settings.TunnelDevice],
+            settings.HostNetns, ["sh", "-c", "echo 2 >\"/proc/sys/net/ipv4/conf/$0/rp_filter\"", settings.TunnelDevice],
             "", ct);
     }
 
@@ -94,9 +94,9 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
     internal async Task RemoveAsync(ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
         if (devices.Any(device => device.Name == settings.TunnelDevice))
-            await programs.RunAsync(settings.HostSpace, ["ip", "link", "del", settings.TunnelDevice], "", ct);
+            await programs.RunAsync(settings.HostNetns, ["ip", "link", "del", settings.TunnelDevice], "", ct);
         await programs.RunAsync(
-            settings.HostSpace, Nft, $"add table {TunnelAddresses.Table}\ndelete table {TunnelAddresses.Table}\n", ct);
+            settings.HostNetns, Nft, $"add table {TunnelAddresses.Table}\ndelete table {TunnelAddresses.Table}\n", ct);
         await RemoveRuleAsync(AddressFamily.InterNetwork, ct);
         if (settings.HasIpv6)
             await RemoveRuleAsync(AddressFamily.InterNetworkV6, ct);
@@ -112,17 +112,17 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
         (await IpAsync(family, $"rule show {Rule}", ct)).Length > 0;
 
     private Task<string> IpAsync(AddressFamily family, string commands, CancellationToken ct) => programs.RunAsync(
-        settings.HostSpace, ["ip", family == AddressFamily.InterNetwork ? "-4" : "-6", "-batch", "-"], commands + "\n",
+        settings.HostNetns, ["ip", family == AddressFamily.InterNetwork ? "-4" : "-6", "-batch", "-"], commands + "\n",
         ct);
 
     private async Task CreateAsync(CancellationToken ct)
     {
         if (settings.WireGuardProgram.Length == 0)
             await programs.RunAsync(
-                settings.HostSpace, ["ip", "link", "add", settings.TunnelDevice, "type", "wireguard"], "", ct);
+                settings.HostNetns, ["ip", "link", "add", settings.TunnelDevice, "type", "wireguard"], "", ct);
         else
             await programs.RunAsync(
-                settings.HostSpace,
+                settings.HostNetns,
                 [
                     "sh", "-c", "exec \"$0\" \"$1\" </dev/null >/dev/null 2>&1",
                     settings.WireGuardProgram, settings.TunnelDevice,

@@ -23,7 +23,7 @@ internal static partial class UnderlayMtu
         var holder = devices.FirstOrDefault(device => device.Addresses.Contains(own));
         var from = holder is null ? "" : $" from {own}";
 
-        // With fibmatch, the result has all next hops, and no learned path MTU, which comes and goes.
+        // With fibmatch, the result has all next hops, and no learned path MTU, which is transient.
         var queries = view.Nodes.Values
             .Select(node => IPAddress.TryParse(node.Address, out var address) ? address : null)
             .Where(address => address?.AddressFamily == own.AddressFamily)

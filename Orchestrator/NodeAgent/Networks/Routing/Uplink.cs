@@ -5,9 +5,9 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// Addresses the veth pair between the host (<c>sn0</c>) and its router (<c>up0</c>). Users' firewall rules may name
-/// the default range, so the fallback is used only if the host routes or blocks the default. The fallback then stays
-/// for the life of the router, which accepts both.
+/// Assigns addresses to the veth pair between the host (<c>sn0</c>) and its router namespace (<c>up0</c>). Users'
+/// firewall rules may name the default range, so the fallback is used only if the host routes or blocks the default.
+/// The fallback then stays for the lifetime of the router, which accepts both.
 /// </summary>
 /// <param name="router">path of the router's namespace</param>
 internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings settings, string router)
@@ -47,7 +47,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
             Range6 = await ChooseAsync(UplinkRange.Default6, assigned, ct);
         _hasFormerRange = _draining.Count > 0;
         UplinkRange[] ranges = settings.HasIpv6 ? [Range4, Range6] : [Range4];
-        await programs.RunAsync(settings.HostSpace, Ip, string.Concat(ranges.Select(HostCommands)), ct);
+        await programs.RunAsync(settings.HostNetns, Ip, string.Concat(ranges.Select(HostCommands)), ct);
         await programs.RunAsync(router, Ip, string.Concat(ranges.Select(RouterCommands)), ct);
     }
 
@@ -60,7 +60,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
             if (flows.Any(flow => Uses(flow, range)))
                 continue;
             await programs.RunAsync(
-                settings.HostSpace, ["ip", range.IsIpv6 ? "-6" : "-4", "-batch", "-"],
+                settings.HostNetns, ["ip", range.IsIpv6 ? "-6" : "-4", "-batch", "-"],
                 $"route flush {range.Entries} dev sn0\naddr del {range.Host}/{range.LinkPrefix} dev sn0\n", ct);
         }
         _draining.Clear();
@@ -110,15 +110,15 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     private async Task<bool> IsRoutedAsync(UplinkRange range, CancellationToken ct)
     {
         var routes = await programs.RunAsync(
-            settings.HostSpace, ["ip", range.IsIpv6 ? "-6" : "-4", "-batch", "-"],
+            settings.HostNetns, ["ip", range.IsIpv6 ? "-6" : "-4", "-batch", "-"],
             $"route show table all match {range.Block}\nroute show table all root {range.Block}\n", ct);
         return routes.Split('\n').Select(route => route.Split(' '))
-            .Any(words => !words.Contains("sn0") && words.Any(Overlaps));
+            .Any(fields => !fields.Contains("sn0") && fields.Any(Overlaps));
 
-        bool Overlaps(string word)
+        bool Overlaps(string text)
         {
-            if (!IPNetwork.TryParse(word, out var prefix))
-                return IPAddress.TryParse(word, out var address) && range.Block.Contains(address);
+            if (!IPNetwork.TryParse(text, out var prefix))
+                return IPAddress.TryParse(text, out var address) && range.Block.Contains(address);
             return prefix.PrefixLength >= (range.IsIpv6 ? ShortestPrefix6 : ShortestPrefix4)
                 && (prefix.Contains(range.Block.BaseAddress) || range.Block.Contains(prefix.BaseAddress));
         }
@@ -130,7 +130,7 @@ internal sealed class Uplink(NetworkPrograms programs, NodeNetworkSettings setti
     /// </summary>
     private bool IsBlocked(UplinkRange range)
     {
-        using var socket = NamespaceThread.OpenSocket(settings.HostSpace, SocketType.Dgram);
+        using var socket = NamespaceThread.OpenSocket(settings.HostNetns, SocketType.Dgram);
         try
         {
             socket.SetRawSocketOption(SocketLevel, BindToDevice, "sn0"u8);

@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>The addresses of one family on the veth pair between a host and its router.</summary>
 /// <param name="Block">contains all of them</param>
-/// <param name="Entries">addresses that stand for single addresses of the host</param>
+/// <param name="Entries">router addresses that each represent one specific address of the host</param>
 internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Router, IPNetwork Entries)
 {
     internal const string FallbackRouter4 = "192.88.99.130";
@@ -30,7 +30,7 @@ internal sealed record UplinkRange(IPNetwork Block, IPAddress Host, IPAddress Ro
 
     /// <summary>
     /// The source of the host's own connections to the gateway, if they come from an address that the gateway trusts.
-    /// <see cref="Host"/> would not do: tasks and containers have it too when they dial their host.
+    /// <see cref="Host"/> is unsuitable: tasks and containers also have that source when they dial their host.
     /// </summary>
     internal IPAddress TrustedSource => Translate(IPAddress.Parse(IsIpv6 ? "fd77::4" : "169.254.77.4"));
 

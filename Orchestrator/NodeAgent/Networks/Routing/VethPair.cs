@@ -6,47 +6,47 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Networks.Routing;
 
 /// <summary>
-/// The two interfaces that join a container or process to a network: one in the router, one in its own namespace. Only
-/// texts for <c>ip</c> and <c>nft</c>; <see cref="Connector"/> runs them.
+/// The veth pair that connects a container or process to a network: one end in the router namespace, one in its own.
+/// This type only builds commands for <c>ip</c> and <c>nft</c>; <see cref="Connector"/> runs them.
 /// </summary>
-/// <param name="Outer">name of the router's interface</param>
-/// <param name="Inner">name of the other one</param>
-/// <param name="Pid">of a process in whose network namespace the other one is made</param>
+/// <param name="Outer">the name of the router's interface</param>
+/// <param name="Inner">the name of the container's or process's interface</param>
+/// <param name="Pid">a process in whose network namespace the inner interface is created</param>
 internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment Attachment)
 {
-    /// <summary>All interfaces of tasks in the router begin with it, no others do.</summary>
+    /// <summary>The first letter of all task interfaces in the router, and of no others.</summary>
     internal const char Prefix = 't';
 
-    /// <summary>Of the id: an interface's name has at most 15 characters.</summary>
+    /// <summary>The characters of the id that are used: an interface name has at most 15.</summary>
     private const int IdLength = 12;
 
-    /// <summary>The rest of <see cref="IdLength"/> is the place among the task's networks.</summary>
+    /// <summary>The rest of <see cref="IdLength"/> is the index among the task's networks.</summary>
     private const int TaskIdLength = 10;
 
-    /// <summary>The kernel keeps this much of an alias, in bytes.</summary>
-    private const int LongestAlias = 255;
+    /// <summary>The kernel's limit for an interface alias, in bytes.</summary>
+    private const int MaxAliasBytes = 255;
 
-    /// <summary>Of the inner interface; made of its address, as Docker does, when nobody chose one.</summary>
+    /// <summary>The inner interface's MAC address. As in Docker, the default is derived from its IP address.</summary>
     internal string Mac { get; init; } =
         "02:42:" + string.Join(':', Attachment.Address.GetAddressBytes().Select(part => $"{part:x2}"));
 
-    /// <summary>Of one end of a container's network, by the id that the engine gave it.</summary>
+    /// <summary>The pair for a container's endpoint, named after the engine's endpoint id.</summary>
     internal static VethPair OfContainer(string endpoint, int host, Attachment attachment) =>
         new(OuterName(endpoint), InnerName(endpoint), host, attachment);
 
-    /// <param name="place">among the task's networks, from 0</param>
+    /// <param name="place">the index among the task's networks, from 0</param>
     internal static VethPair OfProcess(TaskId task, int place, int pid, Attachment attachment) =>
         new(OuterName(task) + place.ToString("00", CultureInfo.InvariantCulture), $"eth{place}", pid, attachment);
 
     internal static string OuterName(string endpoint) => Prefix + endpoint[..IdLength];
 
-    /// <returns>what the names of all the task's interfaces begin with</returns>
+    /// <returns>the common prefix of the names of the task's interfaces</returns>
     internal static string OuterName(TaskId task) => Prefix + task.Value[..TaskIdLength];
 
     internal static string InnerName(string endpoint) => "c" + endpoint[..IdLength];
 
     /// <summary>For <c>ip -batch</c> in the router's namespace.</summary>
-    /// <param name="exists">the pair is there, perhaps half made</param>
+    /// <param name="exists">the pair already exists, and may be partly configured</param>
     internal string Links(bool exists)
     {
         var (a, text) = (Attachment, new StringBuilder());
@@ -59,19 +59,19 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
         if (a.Address6 is null)
             return text.ToString();
 
-        // An IPv6 gateway answers only for the interface's own addresses.
+        // IPv6 neighbor discovery responds only for the interface's own addresses.
         text.AppendLine($"addr replace {a.Gateway6}/128 dev {Outer} nodad");
         text.AppendLine($"neigh replace {a.Address6} lladdr {Mac} dev {Outer} nud permanent");
         text.AppendLine($"route replace {a.Address6}/128 dev {Outer}");
         return text.ToString();
     }
 
-    /// <summary>For <c>nft -f</c> in the router's namespace: may be said again.</summary>
+    /// <summary>For <c>nft -f</c> in the router's namespace. Idempotent.</summary>
     internal string Elements()
     {
         var text = new StringBuilder();
         text.AppendLine($"add element inet sn from {{ \"{Outer}\" : jump net_{Attachment.Network} }}");
-        foreach (var address in Own())
+        foreach (var address in AllowedSources())
             text.AppendLine($"add element inet sn own{Family(address)} {{ \"{Outer}\" . {address} }}");
         foreach (var address in new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>())
             text.AppendLine($"add element inet sn hairpin{Family(address)} {{ {address} . {address} }}");
@@ -102,14 +102,14 @@ internal sealed record VethPair(string Outer, string Inner, int Pid, Attachment 
 
     internal static int Family(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? 6 : 4;
 
-    /// <summary>Where the packets of its task may come from.</summary>
-    private IEnumerable<IPAddress> Own() =>
+    /// <summary>The source addresses that the task may use.</summary>
+    private IEnumerable<IPAddress> AllowedSources() =>
         new[] { Attachment.Address, Attachment.Address6 }.OfType<IPAddress>().Concat(Attachment.Others);
 
-    /// <summary>A task on many networks has more addresses than fit.</summary>
+    /// <summary>Omits the optional fields if they do not fit, as for a task on many networks.</summary>
     private string Alias()
     {
         var whole = Attachment.ToString();
-        return whole.Length <= LongestAlias ? whole : (Attachment with { Others = [], ExtraSubnets = [] }).ToString();
+        return whole.Length <= MaxAliasBytes ? whole : (Attachment with { Others = [], ExtraSubnets = [] }).ToString();
     }
 }

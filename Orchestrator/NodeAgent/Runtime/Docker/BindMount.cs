@@ -13,11 +13,11 @@ internal static class BindMount
 
     private static readonly byte[] NoPath = [0];
 
-    /// <exception cref="Win32Exception">the kernel refuses</exception>
+    /// <exception cref="Win32Exception">a system call failed</exception>
     /// <exception cref="IOException">the process is gone, or does not belong to the container</exception>
     public static void Replace(int pid, string containerId, string source, string target, bool isReadOnly)
     {
-        using var space = File.OpenHandle($"/proc/{pid}/ns/mnt");
+        using var mountNamespace = File.OpenHandle($"/proc/{pid}/ns/mnt");
         if (!File.ReadAllText($"/proc/{pid}/cgroup").Contains(containerId, StringComparison.Ordinal))
             throw new IOException($"process {pid} does not belong to the container");
         using var tree = Clone(source, isReadOnly);
@@ -28,7 +28,7 @@ internal static class BindMount
         {
             // Binds the function now: from inside, the loader would search the container's files for libraries.
             _ = LibC.umount2("", LibC.MNT_DETACH);
-            if (LibC.unshare(LibC.CLONE_FS) != 0 || LibC.setns(space, LibC.CLONE_NEWNS) != 0)
+            if (LibC.unshare(LibC.CLONE_FS) != 0 || LibC.setns(mountNamespace, LibC.CLONE_NEWNS) != 0)
             {
                 error = Errno.Last;
                 return;

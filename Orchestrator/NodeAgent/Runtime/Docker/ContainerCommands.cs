@@ -21,11 +21,11 @@ internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
         using var stream = await client.AskAsync(
             (docker, token) => docker.Exec.StartContainerExecAsync(id, new(), token), ct);
         var hasEnded = await ReadAsync(stream, output, limit, ct);
-        var seen = await client.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(id, token), ct);
-        if (hasEnded && !seen.Running)
-            return new ExecResult((int?)seen.ExitCode, output.Text);
+        var exec = await client.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(id, token), ct);
+        if (hasEnded && !exec.Running)
+            return new ExecResult((int?)exec.ExitCode, output.Text);
         // The engine cannot stop an exec, and hung commands would accumulate in the container.
-        if (DockerTaskAccess.ProcessOf(containerId, (int)seen.Pid) is { } leader)
+        if (DockerTaskAccess.ProcessOf(containerId, (int)exec.Pid) is { } leader)
             await new CommandProcess(leader).KillChildrenFirstAsync(time);
         return new ExecResult(null, output.Text);
     }

@@ -55,12 +55,12 @@ internal sealed partial class ContainerCreator(
         if (!task.Networks.IsEmpty && !ContainerMapper.SharesNetwork(task))
             joins = ContainerMapper.Join(body, task.Networks, await Networks.MakeAsync(task.Networks, ct), api);
         await _volumes.RequireAsync(task, ct);
-        await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
+        await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
         var volumes = await _setup.LocateAsync(task, ct);
         var id = await Subpaths.CreateAsync(
             task, volumes, emulatesSubpaths, () => CreateSharingAsync(task, body, sources, ct));
-        // Again: another task may have created the volume while the image was pulled.
-        await EngineSecurity.RequirePlainVolumesAsync(client, task, sources, ct);
+        // Checked again: another task may have created the volume while the image was pulled.
+        await EngineSecurity.RequireSafeVolumesAsync(client, task, sources, ct);
         await VolumeSetup.ApplyAsync(task, volumes, ct);
         await EngineSecurity.ReportIgnoredProfilesAsync(client, task, ct);
         await _volumes.ReportIgnoredOptionsAsync(task, ct);
@@ -68,7 +68,7 @@ internal sealed partial class ContainerCreator(
         return id;
     }
 
-    /// <summary>Releases the subpaths of containers that someone else has removed.</summary>
+    /// <summary>Releases the subpaths of containers that were removed externally.</summary>
     /// <param name="listed">may lack a container that was created just now</param>
     public async Task ReleaseLostSubpathsAsync(IEnumerable<string> listed, CancellationToken ct)
     {
@@ -87,8 +87,8 @@ internal sealed partial class ContainerCreator(
         }
         catch (RuntimeException e) when (sources.Count > 0 && e.Status() is not null)
         {
-            var now = await _sources.FindAsync(task.Shared, ct);
-            if (now.Select(source => source.Id).SequenceEqual(sources.Select(source => source.Id)))
+            var current = await _sources.FindAsync(task.Shared, ct);
+            if (current.Select(source => source.Id).SequenceEqual(sources.Select(source => source.Id)))
                 throw;
             throw new RuntimeException(RuntimeFailure.NotYet,
                 $"a container whose network or volumes this task shares was just replaced: {e.Message}", e);
@@ -161,11 +161,11 @@ internal sealed partial class ContainerCreator(
         foreach (var (mount, volume) in mounts.Join(
             existing.Volumes ?? [], mount => mount.Source, volume => volume.Name, (mount, volume) => (mount, volume)))
         {
-            var wanted = mount.Volume!.Driver!.Name;
-            if (volume.Driver != wanted && volume.Driver != wanted + PluginTag)
+            var desired = mount.Volume!.Driver!.Name;
+            if (volume.Driver != desired && volume.Driver != desired + PluginTag)
                 throw new RuntimeException(
                     RuntimeFailure.Rejected,
-                    $"volume {volume.Name} already exists on this node with driver {volume.Driver}, not {wanted}: "
+                    $"volume {volume.Name} already exists on this node with driver {volume.Driver}, not {desired}: "
                     + $"remove the volume or use another name ({conflict.Message})",
                     conflict);
         }

@@ -10,7 +10,7 @@ internal static class ContainerMapper
     private static readonly Version ManyNetworksApi = new(1, 44);
 
     private const string ResolverPath = "/etc/resolv.conf";
-    private const string GatewayWord = "gw@";
+    private const string GatewayPrefix = "gw@";
     private const string ReversePathFilter = "net.ipv4.conf.all.rp_filter";
 
     /// <exception cref="RuntimeException">Rejected: the engine is too old for what the task needs</exception>
@@ -169,8 +169,8 @@ internal static class ContainerMapper
         Nameservers =
         [
             .. task.Networks.SelectMany(network => network.Attachment.Split(' '))
-                .Where(word => word.StartsWith(GatewayWord, StringComparison.Ordinal))
-                .Select(word => word[GatewayWord.Length..]).Take(1),
+                .Where(field => field.StartsWith(GatewayPrefix, StringComparison.Ordinal))
+                .Select(field => field[GatewayPrefix.Length..]).Take(1),
         ],
         Options = ["edns0"],
     };
@@ -206,8 +206,8 @@ internal static class ContainerMapper
     /// <summary>From a line of a hosts file (<c>ip name alias…</c>) to <c>name:ip</c>, once for each name.</summary>
     private static IEnumerable<string> HostEntries(string line)
     {
-        var words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        return words.Skip(1).Select(name => $"{name}:{words[0]}");
+        var fields = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        return fields.Skip(1).Select(name => $"{name}:{fields[0]}");
     }
 
     private static Dictionary<string, Engine.EmptyStruct> ExposedPorts(ImmutableArray<PortConfig> ports) =>

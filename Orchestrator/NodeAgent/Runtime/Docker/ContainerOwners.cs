@@ -5,7 +5,7 @@ using Orchestrator.NodeAgent.Runtime.Processes;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Reads the owners of a running container's files through its process. The engine tells them only with the files'
+/// Reads the owners of a running container's files through its process. The engine reports them only with the files'
 /// content, and not while it extracts an archive.
 /// </summary>
 internal sealed class ContainerOwners(int pid)
@@ -28,13 +28,13 @@ internal sealed class ContainerOwners(int pid)
                 continue;
             }
             var full = Path.Join([$"/proc/{pid}/root", .. parents, name]);
-            if (PortableFiles.Stat(full, followsLink: false) is not { } facts)
+            if (PortableFiles.Stat(full, followsLink: false) is not { } stat)
                 return null;
             if (rest.Count == 0)
-                return Inside(_users, facts.User) is { } user && Inside(_groups, facts.Group) is { } group
+                return MapToContainer(_users, stat.User) is { } user && MapToContainer(_groups, stat.Group) is { } group
                     ? (user, group)
                     : null;
-            if (facts.Kind != PathKind.Link || new FileInfo(full).LinkTarget is not { } target)
+            if (stat.Kind != PathKind.Link || new FileInfo(full).LinkTarget is not { } target)
             {
                 parents.Add(name);
                 continue;
@@ -48,12 +48,12 @@ internal sealed class ContainerOwners(int pid)
         return null;
     }
 
-    /// <summary>The last one first.</summary>
+    /// <summary>In reverse order, for pushing onto a stack.</summary>
     private static IEnumerable<string> Components(string path) =>
         path.Split('/').Where(name => name is not ("" or ".")).Reverse();
 
     /// <param name="map">each line has the first id inside, the first id outside, and a count</param>
-    private static uint? Inside(string map, int outside)
+    private static uint? MapToContainer(string map, int outside)
     {
         foreach (var line in map.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {

@@ -8,7 +8,7 @@ internal sealed class ContainerProcesses
     private volatile bool _hasFound;
     private volatile bool _hasMissed;
 
-    /// <summary>Learns whether the engine's processes are visible: from another PID namespace they are not.</summary>
+    /// <summary>Detects whether the engine's processes are visible: from another PID namespace they are not.</summary>
     public void Calibrate(ContainerObservation container)
     {
         if (_hasFound || container.Pid == 0)

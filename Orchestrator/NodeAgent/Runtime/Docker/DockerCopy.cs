@@ -54,12 +54,12 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         if (keepsOwners && owners is null)
             await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Stderr, UnknownOwners), ct);
         var filter = owners is null ? null : new OwnerFilter(name => owners.Find(Path.Join(plan.Directory, name)));
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var sending = SendChunksAsync(exchange.Stream, filter, life.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var sending = SendChunksAsync(exchange.Stream, filter, lifetime.Token);
         try
         {
-            var response = exchange.ReadStatusAsync(life.Token);
-            // Any other failure of sending means that the engine has given up, and its response says why.
+            var response = exchange.ReadStatusAsync(lifetime.Token);
+            // Any other send failure means that the engine has aborted the upload, and its response has the reason.
             if (await Task.WhenAny(response, sending) == sending
                 && sending.Exception?.InnerException is TaskAccessException)
                 await sending;
@@ -67,11 +67,11 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
             if (status == HttpStatusCode.NotFound)
                 throw CopyPlan.MissingDirectory(plan.Directory);
             if (status != HttpStatusCode.OK)
-                throw await exchange.ReadRefusalAsync(status, ct);
+                throw await exchange.ReadErrorResponseAsync(status, ct);
         }
         finally
         {
-            await life.CancelAsync();
+            await lifetime.CancelAsync();
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -112,7 +112,7 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
     private async Task<(PathKind Kind, string LinkTarget)> StatAsync(string path, CancellationToken ct)
     {
         using var exchange = await EngineExchange.SendAsync(engine, HttpMethod.Head, Route(path), [], "", ct);
-        var status = await exchange.ReadStatusSoonAsync(time, ct);
+        var status = await exchange.ReadStatusInTimeAsync(time, ct);
         if (status == HttpStatusCode.NotFound)
             return (PathKind.Missing, "");
         if (status != HttpStatusCode.OK)
@@ -132,7 +132,7 @@ internal sealed class DockerCopy(EngineClient engine, string containerId, TaskCh
         catch (Exception e) when (e is FormatException or JsonException or KeyNotFoundException
             or InvalidOperationException)
         {
-            throw EngineFailures.NotUnderstood(engine.Endpoint, e);
+            throw EngineFailures.Unparsable(engine.Endpoint, e);
         }
     }
 

@@ -7,8 +7,8 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// One command of a client in a container. The engine can neither signal a command nor end it when its client leaves,
-/// so the daemon does both by process id.
+/// Runs a client's exec command in a container. The engine can neither signal a command nor end it when its client
+/// disconnects, so the daemon does both by process id.
 /// </summary>
 internal sealed class DockerExec(EngineClient engine, string containerId, TaskChannel channel, TimeProvider time)
 {
@@ -47,8 +47,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             body, ct);
         try
         {
-            if (await exchange.ReadStatusSoonAsync(time, ct) is var status and not HttpStatusCode.SwitchingProtocols)
-                throw await exchange.ReadRefusalAsync(status, ct);
+            if (await exchange.ReadStatusInTimeAsync(time, ct) is var status and not HttpStatusCode.SwitchingProtocols)
+                throw await exchange.ReadErrorResponseAsync(status, ct);
             await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Ready), ct);
             if (warning is not null)
                 await channel.SendAsync(TaskFrame.Of(TaskFrameKind.Data, warning), ct);
@@ -64,8 +64,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
 
     private async Task<int> RelayAsync(NetworkStream stream, ExecStreamRequest request, CancellationToken ct)
     {
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var others = Task.WhenAll(SendInputAsync(stream, request, life.Token), ControlAsync(request, life.Token));
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var others = Task.WhenAll(SendInputAsync(stream, request, stop.Token), ControlAsync(request, stop.Token));
         try
         {
             await SendOutputAsync(new ExecOutput(stream, request.Tty), ct);
@@ -73,7 +73,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
         finally
         {
-            await life.CancelAsync();
+            await stop.CancelAsync();
             await others.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -92,7 +92,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
                     continue;
                 // The engine discards the output that is still unread 2 s after the command has exited.
                 if (!_hasExited)
-                    _hasExited = _process is null ? await AskHasExitedAsync(output, ct) : !_process.IsRunning;
+                    _hasExited = _process is null ? await QueryHasExitedAsync(output, ct) : !_process.IsRunning;
                 if (_hasExited)
                     await output.ReadAheadAsync(MaxBytesAhead, ct);
                 checkedAt = time.GetTimestamp();
@@ -102,16 +102,16 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
     }
 
     /// <summary>
-    /// The engine may not answer while it waits for the output of an exited command to be read, so a late answer starts
-    /// the read-ahead too. Half of the limit stays free in case the engine was only slow.
+    /// The engine may not respond while it waits for the output of an exited command to be read, so a late response
+    /// starts the read-ahead too. Half of the limit stays free in case the engine was only slow.
     /// </summary>
-    private async Task<bool> AskHasExitedAsync(ExecOutput output, CancellationToken ct)
+    private async Task<bool> QueryHasExitedAsync(ExecOutput output, CancellationToken ct)
     {
-        using var question = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var reading = ReadAheadLaterAsync(question.Token);
+        using var query = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var reading = ReadAheadLaterAsync(query.Token);
         try
         {
-            return await InspectAsync(ct) is { Running: false } seen && HasStarted(seen);
+            return await InspectAsync(ct) is { Running: false } exec && HasStarted(exec);
         }
         catch (RuntimeException)
         {
@@ -119,7 +119,7 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
         }
         finally
         {
-            await question.CancelAsync();
+            await query.CancelAsync();
             await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -180,10 +180,10 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             var start = time.GetTimestamp();
             while (!_hasStarted && time.GetElapsedTime(start) < engine.AnswerTimeout)
             {
-                var seen = await InspectAsync(ct);
-                if (DockerTaskAccess.ProcessOf(containerId, (int)seen.Pid) is { } leader)
+                var exec = await InspectAsync(ct);
+                if (DockerTaskAccess.ProcessOf(containerId, (int)exec.Pid) is { } leader)
                     _process = new CommandProcess(leader);
-                if (HasStarted(seen))
+                if (HasStarted(exec))
                     _hasStarted = true;
                 else
                     await Task.Delay(PollInterval, time, ct);
@@ -199,8 +199,8 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
     /// <summary>The end of the output does not prove that the command has exited.</summary>
     private async Task<int> ExitCodeAsync(bool isTerminal, CancellationToken ct)
     {
-        Engine.ContainerExecInspectResponse seen;
-        for (var start = time.GetTimestamp(); (seen = await InspectAsync(ct)).Running;)
+        Engine.ContainerExecInspectResponse exec;
+        for (var start = time.GetTimestamp(); (exec = await InspectAsync(ct)).Running;)
         {
             // The engine has detached the terminal, so no key can end the command any more.
             if (isTerminal && time.GetElapsedTime(start) > TerminalGrace)
@@ -214,15 +214,15 @@ internal sealed class DockerExec(EngineClient engine, string containerId, TaskCh
             await Task.Delay(PollInterval, time, ct);
         }
         // Some engines report a detach as an exit with code 126, and leave the command running.
-        if (isTerminal && HasStarted(seen) && await FindProcessAsync(ct) is { IsRunning: true } detached)
+        if (isTerminal && HasStarted(exec) && await FindProcessAsync(ct) is { IsRunning: true } detached)
             await detached.EndAsync(time);
-        return HasStarted(seen) && (int?)seen.ExitCode is { } code
+        return HasStarted(exec) && (int?)exec.ExitCode is { } code
             ? code
             : throw new RuntimeException(RuntimeFailure.Rejected, "the Docker engine did not start the command");
     }
 
     /// <summary>A command that could not be started has an exit code but no process.</summary>
-    private static bool HasStarted(Engine.ContainerExecInspectResponse seen) => seen.Pid > 0 || seen.ExitCode > 0;
+    private static bool HasStarted(Engine.ContainerExecInspectResponse exec) => exec.Pid > 0 || exec.ExitCode > 0;
 
     private Task<Engine.ContainerExecInspectResponse> InspectAsync(CancellationToken ct) =>
         engine.AskAsync((docker, token) => docker.Exec.InspectContainerExecAsync(_id, token), ct);

@@ -194,7 +194,7 @@ public sealed class DockerRuntime(
     }
 
     /// <summary>A daemon that systemd confines has a mount namespace of its own, whose mounts no engine sees.</summary>
-    /// <returns>the engine's as a path; null if it is the daemon's, or the engine's process is not visible</returns>
+    /// <returns>the path of the engine's mount namespace; null if it is the daemon's, or is not visible</returns>
     public async Task<string?> FindMountNamespaceAsync(CancellationToken ct)
     {
         const int SocketLevel = 1, PeerCredentials = 17;
@@ -202,7 +202,7 @@ public sealed class DockerRuntime(
         await using (var connection = await client.ConnectAsync(ct))
             connection.Socket.GetRawSocketOption(SocketLevel, PeerCredentials, credentials);
         var path = $"/proc/{BitConverter.ToInt32(credentials)}/ns/mnt";
-        return new FileInfo(path).LinkTarget is { } space && space != new FileInfo("/proc/self/ns/mnt").LinkTarget
+        return new FileInfo(path).LinkTarget is { } ns && ns != new FileInfo("/proc/self/ns/mnt").LinkTarget
             ? path
             : null;
     }

@@ -8,12 +8,12 @@ internal sealed class DockerTaskAccess(EngineClient engine, TimeProvider time) :
     public Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct) =>
         AccessSession.ServeAsync(
             client, client,
-            (channel, life) => new DockerExec(engine, containerId, channel, time).RunAsync(request, life), ct);
+            (channel, lifetime) => new DockerExec(engine, containerId, channel, time).RunAsync(request, lifetime), ct);
 
     public Task CopyAsync(string containerId, CopyStreamRequest request, Stream client, CancellationToken ct) =>
         AccessSession.ServeAsync(
             client, client,
-            (channel, life) => new DockerCopy(engine, containerId, channel, time).RunAsync(request, life), ct);
+            (channel, lifetime) => new DockerCopy(engine, containerId, channel, time).RunAsync(request, lifetime), ct);
 
     public async Task<int> FindProcessAsync(string containerId, CancellationToken ct)
     {

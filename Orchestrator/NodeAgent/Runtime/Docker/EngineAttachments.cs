@@ -90,8 +90,8 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
 
     private Task<IList<NetworkResponse>> NetworksAsync(CancellationToken ct)
     {
-        var ours = new NetworksListParameters { Filters = Filters.Of(("driver", [EngineNetworks.Driver])) };
-        return client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(ours, token), ct);
+        var query = new NetworksListParameters { Filters = Filters.Of(("driver", [EngineNetworks.Driver])) };
+        return client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct);
     }
 
     private async Task<IList<ContainerListResponse>> ContainersAsync(

@@ -27,7 +27,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
 
     public string Endpoint => endpoint.ToString();
 
-    /// <summary>How long a quick call may take: anything that only reads the engine's memory.</summary>
+    /// <summary>The timeout of a quick call, which only reads the engine's memory.</summary>
     public TimeSpan AnswerTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The newest API version that both sides support.</summary>
@@ -58,7 +58,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.BadRequest)
         {
-            await RequireSameAsync(docker, ct);
+            await RequireSameVersionAsync(docker, ct);
             throw;
         }
     }
@@ -80,14 +80,14 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     /// <summary>Containers of the cluster, whatever their state.</summary>
     internal Task<IList<Engine.ContainerListResponse>> ListContainersAsync(ClusterId cluster, CancellationToken ct)
     {
-        var ours = new Engine.ContainersListParameters
+        var query = new Engine.ContainersListParameters
         {
             All = true, Filters = Filters.Of(("label", [Filters.Label(cluster)])),
         };
-        return AskAsync((docker, token) => docker.Containers.ListContainersAsync(ours, token), ct);
+        return AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
     }
 
-    /// <returns>null: there is none</returns>
+    /// <returns>null if there is no such container</returns>
     internal async Task<Engine.ContainerInspectResponse?> FindContainerAsync(string idOrName, CancellationToken ct)
     {
         if (idOrName.Trim('.').Length == 0)
@@ -107,7 +107,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     /// Opens a raw streaming response. Docker.DotNet's readers do not signal when the response starts, and hide the log
     /// message boundaries, which are needed to reassemble long lines.
     /// </summary>
-    /// <param name="path">of the engine's API, with its query</param>
+    /// <param name="path">the API path, with its query</param>
     /// <returns>closes its connection when it is disposed</returns>
     internal Task<Stream> OpenAsync(string path, CancellationToken ct) => AskAsync(
         async (docker, token) =>
@@ -118,10 +118,10 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
                 return await response.Content.ReadAsStreamAsync(token);
             using (response)
             {
-                var why = await response.Content.ReadAsStringAsync(token);
+                var body = await response.Content.ReadAsStringAsync(token);
                 throw response.StatusCode == HttpStatusCode.NotFound
-                    ? new DockerContainerNotFoundException(response.StatusCode, why)
-                    : new DockerApiException(response.StatusCode, why);
+                    ? new DockerContainerNotFoundException(response.StatusCode, body)
+                    : new DockerApiException(response.StatusCode, body);
             }
         },
         ct);
@@ -162,7 +162,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
     }
 
     /// <summary>Detects an engine that was just replaced by one that rejects the negotiated API version.</summary>
-    private async Task RequireSameAsync(DockerClient docker, CancellationToken ct)
+    private async Task RequireSameVersionAsync(DockerClient docker, CancellationToken ct)
     {
         if (await ReadVersionAsync(ct) == docker.Options.ApiVersion)
             return;
@@ -177,7 +177,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);
         try
         {
-            return await work(either.Token) ?? throw EngineFailures.NotUnderstood(Endpoint, null);
+            return await work(either.Token) ?? throw EngineFailures.Unparsable(Endpoint, null);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
@@ -196,7 +196,7 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
         catch (Exception e) when (e is not (RuntimeException or OperationCanceledException))
         {
             // Docker.DotNet's parsers throw many exception types, for example for an out-of-range image date.
-            throw EngineFailures.NotUnderstood(Endpoint, e);
+            throw EngineFailures.Unparsable(Endpoint, e);
         }
     }
 

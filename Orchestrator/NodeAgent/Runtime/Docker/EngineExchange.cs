@@ -23,7 +23,7 @@ internal sealed class EngineExchange : IDisposable
     /// <summary>For the rest of the request's body, and for the response's body.</summary>
     public NetworkStream Stream { get; }
 
-    /// <param name="path">of the engine's API, with its query</param>
+    /// <param name="path">the API path, with its query</param>
     /// <param name="headers">whole lines</param>
     /// <param name="body">in ASCII</param>
     public static async Task<EngineExchange> SendAsync(
@@ -62,11 +62,11 @@ internal sealed class EngineExchange : IDisposable
         return _head[0].Split(' ') is [_, var code, ..]
             && int.TryParse(code, CultureInfo.InvariantCulture, out var status)
             ? (HttpStatusCode)status
-            : throw EngineFailures.NotUnderstood(_client.Endpoint, null);
+            : throw EngineFailures.Unparsable(_client.Endpoint, null);
     }
 
     /// <summary>Like <see cref="ReadStatusAsync"/>, for requests that the engine responds to immediately.</summary>
-    public async Task<HttpStatusCode> ReadStatusSoonAsync(TimeProvider time, CancellationToken ct)
+    public async Task<HttpStatusCode> ReadStatusInTimeAsync(TimeProvider time, CancellationToken ct)
     {
         try
         {
@@ -83,7 +83,7 @@ internal sealed class EngineExchange : IDisposable
             .Trim();
 
     /// <summary>Reads the body of an error response.</summary>
-    public async Task<RuntimeException> ReadRefusalAsync(HttpStatusCode status, CancellationToken ct)
+    public async Task<RuntimeException> ReadErrorResponseAsync(HttpStatusCode status, CancellationToken ct)
     {
         _ = int.TryParse(Header("Content-Length"), CultureInfo.InvariantCulture, out var length);
         var body = new byte[Math.Clamp(length, 0, MaxErrorBytes)];

@@ -24,10 +24,10 @@ internal static class EngineFailures
     public static HttpStatusCode? Status(this RuntimeException failure) =>
         (failure.InnerException as DockerApiException)?.StatusCode;
 
-    public static RuntimeException Refused(DockerApiException refusal)
+    public static RuntimeException Refused(DockerApiException error)
     {
-        var message = MessageOf(refusal);
-        return new RuntimeException(Classify(refusal, message), message, refusal);
+        var message = MessageOf(error);
+        return new RuntimeException(Classify(error, message), message, error);
     }
 
     /// <summary>The engine has no error code for a bind source that it cannot mount, but names the path.</summary>
@@ -42,7 +42,7 @@ internal static class EngineFailures
         $"the Docker engine at {endpoint} did not respond within {waited.TotalSeconds:0.#} s: it is "
         + "hung or overloaded");
 
-    public static RuntimeException NotUnderstood(string endpoint, Exception? e) => new(
+    public static RuntimeException Unparsable(string endpoint, Exception? e) => new(
         RuntimeFailure.Unavailable,
         $"cannot parse the response of the Docker engine at {endpoint}: {e?.Message ?? "it is empty"}", e);
 
@@ -66,22 +66,22 @@ internal static class EngineFailures
         return null;
     }
 
-    private static RuntimeFailure Classify(DockerApiException refusal, string message) => refusal switch
+    private static RuntimeFailure Classify(DockerApiException error, string message) => error switch
     {
         DockerContainerNotFoundException => RuntimeFailure.NotFound,
         { StatusCode: HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests } =>
             RuntimeFailure.Unavailable,
-        { StatusCode: >= HttpStatusCode.InternalServerError } when Transient.Any(sign => Has(message, sign)) =>
+        { StatusCode: >= HttpStatusCode.InternalServerError } when Transient.Any(marker => Has(message, marker)) =>
             RuntimeFailure.Unavailable,
         _ => RuntimeFailure.Rejected,
     };
 
     /// <summary>The engine's error message.</summary>
-    private static string MessageOf(DockerApiException refusal)
+    private static string MessageOf(DockerApiException error)
     {
-        var text = (ParsedMessage(refusal.ResponseBody ?? "") ?? refusal.ResponseBody ?? "").Trim();
+        var text = (ParsedMessage(error.ResponseBody ?? "") ?? error.ResponseBody ?? "").Trim();
         return text.Length == 0
-            ? $"the Docker engine responded with status {(int)refusal.StatusCode} and no error message"
+            ? $"the Docker engine responded with status {(int)error.StatusCode} and no error message"
             : text[..Math.Min(text.Length, MaxMessageChars)];
     }
 

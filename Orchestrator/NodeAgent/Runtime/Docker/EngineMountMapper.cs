@@ -9,7 +9,7 @@ internal static class EngineMountMapper
     private static readonly Version SubpathApi = new(1, 45);
 
     /// <exception cref="RuntimeException">
-    /// Rejected: an option that this engine would ignore, with another result than the user asked for
+    /// Rejected: this engine would ignore an option, and the mount would differ from the requested one
     /// </exception>
     public static Engine.Mount Map(Mount mount, Version api)
     {

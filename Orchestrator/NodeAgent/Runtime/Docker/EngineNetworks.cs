@@ -19,7 +19,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private static readonly TimeSpan DriverTimeout = TimeSpan.FromSeconds(50);
 
     /// <summary>Many tasks that start together need the same network.</summary>
-    private readonly KeyedGate _creating = new();
+    private readonly KeyedLock _creating = new();
 
     /// <summary>The definitions for recreating networks, by their name in the engine.</summary>
     private readonly ConcurrentDictionary<string, RuntimeNetwork> _known = new(StringComparer.Ordinal);
@@ -28,7 +28,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     private readonly ConcurrentDictionary<string, NetworkId> _ids = new(StringComparer.Ordinal);
 
     /// <summary>The networks to keep even without tasks; null until the first sync.</summary>
-    private volatile ImmutableHashSet<NetworkId>? _kept;
+    private volatile ImmutableHashSet<NetworkId>? _desired;
 
     /// <summary>Some obsolete networks could not be removed, because containers still use them.</summary>
     private volatile bool _needsPrune;
@@ -69,7 +69,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     /// <summary>Creates these networks, and removes the cluster's other networks that no task uses.</summary>
     public async Task KeepAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct)
     {
-        _kept = [.. networks.Select(network => network.Id)];
+        _desired = [.. networks.Select(network => network.Id)];
 
         // First, since a network that was removed and created again needs its predecessor's name.
         await PruneAsync(ct);
@@ -112,12 +112,12 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
 
     private async Task PruneAsync(CancellationToken ct)
     {
-        if (_kept is not { } kept)
+        if (_desired is not { } desired)
             return;
-        var left = (await ListAsync(ct)).Where(network => !kept.Contains(network.Key)).ToArray();
-        var used = left.Length == 0 ? [] : await UsedAsync(ct);
+        var obsolete = (await ListAsync(ct)).Where(network => !desired.Contains(network.Key)).ToArray();
+        var used = obsolete.Length == 0 ? [] : await UsedAsync(ct);
         _needsPrune = false;
-        foreach (var (_, network) in left)
+        foreach (var (_, network) in obsolete)
         {
             // The engine would remove a network that only a created, unstarted container refers to.
             if (used.Contains(network.Name) || !await RemoveAsync(network, ct))
@@ -145,7 +145,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
         return true;
     }
 
-    /// <summary>Names of the networks that containers of tasks are on or are to join, whatever their state.</summary>
+    /// <summary>The networks that task containers in any state have joined or are configured to join.</summary>
     private async Task<HashSet<string>> UsedAsync(CancellationToken ct)
     {
         var containers = await client.ListContainersAsync(cluster, ct);
@@ -154,14 +154,14 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
 
     private async Task<Dictionary<NetworkId, NetworkResponse>> ListAsync(CancellationToken ct)
     {
-        var ours = new NetworksListParameters { Filters = Filters.Of(("label", [Filters.Label(cluster)])) };
-        return Ours(await client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(ours, token), ct));
+        var query = new NetworksListParameters { Filters = Filters.Of(("label", [Filters.Label(cluster)])) };
+        return Owned(await client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(query, token), ct));
     }
 
     private Task<IList<NetworkResponse>> ListAllAsync(CancellationToken ct) =>
         client.AskAsync((docker, token) => docker.Networks.ListNetworksAsync(null, token), ct);
 
-    private Dictionary<NetworkId, NetworkResponse> Ours(IEnumerable<NetworkResponse> listed)
+    private Dictionary<NetworkId, NetworkResponse> Owned(IEnumerable<NetworkResponse> listed)
     {
         var found = new Dictionary<NetworkId, NetworkResponse>();
         foreach (var network in listed)
@@ -186,15 +186,15 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
 
     private async Task<string> MakeAsync(RuntimeNetwork network, CancellationToken ct)
     {
-        using var turn = await _creating.EnterAsync(network.Name, ct);
+        using var nameLock = await _creating.EnterAsync(network.Name, ct);
         var existing = await ListAllAsync(ct);
-        if (Ours(existing).TryGetValue(network.Id, out var created))
+        if (Owned(existing).TryGetValue(network.Id, out var created))
             return created.Name;
-        var wanted = network.ForeignDriver.Length == 0 ? OfOurDriver(network) : OfOtherDriver(network, existing);
-        // An engine before API 1.44 would make a second network of the same name. A worker in Swarm mode has Swarm's
+        var wanted = network.ForeignDriver.Length == 0 ? OverlayRequest(network) : ForeignRequest(network, existing);
+        // An engine before API 1.44 would create a second network of the same name. A worker in Swarm mode has Swarm's
         // networks only while a task uses them, and could start none on a network whose name was taken meanwhile.
         if (existing.Any(other => other.Name == network.Name || other.Scope == "swarm"))
-            wanted.Name = OtherName(network);
+            wanted.Name = FallbackName(network);
         try
         {
             await MakeAsync(wanted, network, ct);
@@ -221,14 +221,14 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
             && wanted.Name == network.Name)
         {
             // The name was taken just now, or is one of the engine's own.
-            wanted.Name = OtherName(network);
+            wanted.Name = FallbackName(network);
             await MakeAsync(wanted, network, ct);
         }
     }
 
-    private static string OtherName(RuntimeNetwork network) => $"{network.Name}-{network.Id}";
+    private static string FallbackName(RuntimeNetwork network) => $"{network.Name}-{network.Id}";
 
-    private NetworksCreateParameters OfOurDriver(RuntimeNetwork network) => new()
+    private NetworksCreateParameters OverlayRequest(RuntimeNetwork network) => new()
     {
         Name = network.Name,
         Driver = Driver,
@@ -240,7 +240,7 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     /// A network with another driver. The settings of the node's config-only network are copied, because a network that
     /// refers to another cannot have labels, and would not be recognized as the cluster's.
     /// </summary>
-    private NetworksCreateParameters OfOtherDriver(RuntimeNetwork network, IList<NetworkResponse> existing)
+    private NetworksCreateParameters ForeignRequest(RuntimeNetwork network, IList<NetworkResponse> existing)
     {
         var options = network.Options.ToDictionary();
         var wanted = new NetworksCreateParameters

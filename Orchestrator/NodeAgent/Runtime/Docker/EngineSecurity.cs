@@ -7,7 +7,6 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Applies a task's security context and restrictions on a Docker engine.</summary>
 internal static class EngineSecurity
 {
-    /// <summary>Pure.</summary>
     public static Engine.CreateContainerParameters AddTo(Engine.CreateContainerParameters body, RuntimeTask task)
     {
         var (host, privileges) = (body.HostConfig!, task.Privileges);
@@ -44,20 +43,20 @@ internal static class EngineSecurity
 
     /// <summary>An engine mounts an existing volume with the options that it was created with.</summary>
     /// <exception cref="RuntimeException">Rejected: such a volume would give a restricted task host access</exception>
-    public static async Task RequirePlainVolumesAsync(
+    public static async Task RequireSafeVolumesAsync(
         EngineClient client, RuntimeTask task, IReadOnlyList<SharedContainer> sources, CancellationToken ct)
     {
         if (!task.Privileges.Restrictions.HasFlag(HostRestrictions.NoHostVolumes))
             return;
         foreach (var mount in task.Container.Mounts.Where(one => one is { Type: MountType.Volume, Source.Length: > 0 }))
             // Templates are expanded only here, after the API has validated the name.
-            if (mount.Source.Contains('/', StringComparison.Ordinal) || !await IsPlainAsync(client, mount.Source, ct))
+            if (mount.Source.Contains('/', StringComparison.Ordinal) || !await IsSafeAsync(client, mount.Source, ct))
                 throw new RuntimeException(RuntimeFailure.Rejected,
                     $"volume {mount.Source} on this node is a path, a device or a plugin's volume, and the service's "
                     + "author lacks the permission \"use host-mount\": use another volume name");
         foreach (var (dependency, _, mounts) in sources.Where(source => source.Dependency.Volumes))
             foreach (var mount in mounts.Where(one => one.Type == "volume"))
-                if (mount.Name is not { } name || !await IsPlainAsync(client, name, ct))
+                if (mount.Name is not { } name || !await IsSafeAsync(client, name, ct))
                     throw new RuntimeException(RuntimeFailure.Rejected,
                         $"volume {mount.Name} of {dependency.Service} is a path, a device or a plugin's volume, and "
                         + "this service's author lacks the permission \"use host-mount\": remove --volumes-from");
@@ -80,7 +79,7 @@ internal static class EngineSecurity
             option => option.StartsWith($"name={module}", StringComparison.OrdinalIgnoreCase)) ? [module] : [];
     }
 
-    private static async Task<bool> IsPlainAsync(EngineClient client, string name, CancellationToken ct)
+    private static async Task<bool> IsSafeAsync(EngineClient client, string name, CancellationToken ct)
     {
         try
         {

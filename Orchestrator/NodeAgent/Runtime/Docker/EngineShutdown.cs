@@ -67,7 +67,7 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
         }
         catch (JsonException e)
         {
-            throw EngineFailures.NotUnderstood(client.Endpoint, e);
+            throw EngineFailures.Unparsable(client.Endpoint, e);
         }
         if (count < NearlyFull)
             return oldest;

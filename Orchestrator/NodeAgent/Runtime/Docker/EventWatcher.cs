@@ -66,8 +66,8 @@ internal sealed partial class EventWatcher(EngineClient client, ClusterId cluste
 
     private async Task ReadAsync(ChangeHints hints, Position position, CancellationToken ct)
     {
-        var wanted = Filters.Write(("type", ["container"]), ("event", Actions), ("label", [Filters.Label(cluster)]));
-        var path = $"events?since={EngineTime.Query(position.Nanoseconds)}&filters={wanted}";
+        var filters = Filters.Write(("type", ["container"]), ("event", Actions), ("label", [Filters.Label(cluster)]));
+        var path = $"events?since={EngineTime.Query(position.Nanoseconds)}&filters={filters}";
         await using var stream = await client.OpenAsync(path, ct);
         (position.Failures, position.WasConnected) = (0, true);
         hints.AddAll();

@@ -110,12 +110,12 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
         ImageTransfer transfer, Stream input, string tag, List<LayerBlob>? blobs, Func<long, bool> hasRoom,
         CancellationToken ct)
     {
-        var (pipe, refusal, total) = (new Pipe(), "", 0L);
+        var (pipe, error, total) = (new Pipe(), "", 0L);
         using var stall = new CancellationTokenSource(StallTimeout, time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct, stall.Token);
         // The containerd image store reports a layer that it cannot unpack as ordinary output.
-        var output = new Listener<JSONMessage>(message => refusal = message.Error?.Message
-            ?? (message.Stream?.StartsWith("Error", StringComparison.Ordinal) == true ? message.Stream : refusal));
+        var output = new Listener<JSONMessage>(message => error = message.Error?.Message
+            ?? (message.Stream?.StartsWith("Error", StringComparison.Ordinal) == true ? message.Stream : error));
         var writing = WriteAsync();
         try
         {
@@ -123,7 +123,7 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
                 (docker, token) =>
                     docker.Images.LoadImageAsync(new() { Quiet = true }, pipe.Reader.AsStream(), output, token),
                 Timeout.InfiniteTimeSpan, ct);
-            return refusal.Trim();
+            return error.Trim();
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
@@ -133,7 +133,7 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
         {
             // The rest of the input is discarded: cancelling a read would reset the stream and lose the reply.
             await pipe.Reader.CompleteAsync();
-            await writing; // a failure of the input is the cause of the engine's
+            await writing; // an input failure is the cause of the engine's error, so it takes precedence
         }
 
         // The engine stores the archive, and then unpacks all of its layers beside it.

@@ -5,13 +5,13 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>An image that swarmnet brought to this node.</summary>
+/// <summary>An image that swarmnet pulled, pushed or copied to this node.</summary>
 /// <param name="Name">as the engine lists it</param>
 /// <param name="Id">the engine's image ID</param>
 /// <param name="Pushed">the reference of a pushed image; empty for a pulled one</param>
-/// <param name="OwnsTag">swarmnet also gave the pushed image its plain tag in the engine</param>
+/// <param name="OwnsTag">swarmnet also set the user's tag on the pushed image in the engine</param>
 /// <param name="Blobs">the layers of a pushed image in the containerd image store, lowest first</param>
-/// <param name="CopyOf">of a <see cref="PeerImage"/>: the name that a pull would have given it</param>
+/// <param name="CopyOf">for a <see cref="PeerImage"/>, the name that a pull would have given it</param>
 internal sealed record LedgerEntry(
     string Name, string Id, DateTimeOffset ArrivedAt, string Pushed = "", long TaggedAt = 0, bool OwnsTag = false,
     long Size = 0, string Os = "", string Architecture = "", string Signature = "",

@@ -12,18 +12,18 @@ internal sealed class ImagePins(EngineClient client)
     private const int NameDigits = 24;
 
     private readonly InertContainers _containers = new(client);
-    private readonly KeyedGate _gate = new();
+    private readonly KeyedLock _gate = new();
 
     /// <summary>Pins exactly these images.</summary>
-    /// <param name="wanted">returns image ids; called when no other change is in progress</param>
+    /// <param name="wanted">returns image ids; called while the lock is held</param>
     public async Task KeepAsync(Func<IEnumerable<string>> wanted, CancellationToken ct)
     {
-        using var turn = await _gate.EnterAsync(Purpose, ct);
+        using var pinLock = await _gate.EnterAsync(Purpose, ct);
         var pins = await _containers.ListAsync(Purpose, ct);
         var images = wanted().ToHashSet(StringComparer.Ordinal);
         foreach (var pin in pins.Where(pin => !images.Contains(pin.ImageID)))
             await _containers.RemoveAsync(pin.ID, ct);
-        RuntimeException? refusal = null;
+        RuntimeException? failure = null;
         foreach (var image in images.Except(pins.Select(pin => pin.ImageID)))
         {
             try
@@ -32,11 +32,11 @@ internal sealed class ImagePins(EngineClient client)
             }
             catch (RuntimeException e) when (e.Status() is not null)
             {
-                refusal = e; // one image must not leave the others unprotected
+                failure = e; // one image must not leave the others unprotected
             }
         }
-        if (refusal is not null)
-            throw refusal;
+        if (failure is not null)
+            throw failure;
     }
 
     public async Task<bool> IsPinnedAsync(string image, CancellationToken ct) =>
@@ -45,7 +45,7 @@ internal sealed class ImagePins(EngineClient client)
     /// <summary>Runs the removal of an image without its pin.</summary>
     public async Task WithoutPinAsync(string image, Func<Task> remove, CancellationToken ct)
     {
-        using var turn = await _gate.EnterAsync(Purpose, ct);
+        using var pinLock = await _gate.EnterAsync(Purpose, ct);
         await _containers.RemoveAsync(NameOf(image), ct);
         await remove();
     }

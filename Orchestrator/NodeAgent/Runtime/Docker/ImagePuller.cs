@@ -70,12 +70,12 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
         ImageName image, string registryAuth, Listener<JSONMessage> progress, CancellationToken ct)
     {
         // Always pass a tag: otherwise the engine pulls all tags.
-        var wanted = new ImagesCreateParameters { FromImage = image.Name, Tag = image.Reference };
+        var parameters = new ImagesCreateParameters { FromImage = image.Name, Tag = image.Reference };
         var headers = new Dictionary<string, string>();
         if (registryAuth.Length > 0)
             headers[AuthHeader] = registryAuth;
         return client.AskAsync(
-            (docker, token) => docker.Images.CreateImageAsync(wanted, null, headers, progress, token),
+            (docker, token) => docker.Images.CreateImageAsync(parameters, null, headers, progress, token),
             Timeout.InfiniteTimeSpan,
             ct);
     }

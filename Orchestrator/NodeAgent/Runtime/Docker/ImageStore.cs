@@ -28,7 +28,7 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         new(StringComparer.Ordinal);
 
     /// <summary>Serializes the changes to the tags of one repository.</summary>
-    private readonly KeyedGate _repositories = new();
+    private readonly KeyedLock _repositories = new();
 
     private volatile bool _usesContainerd;
 

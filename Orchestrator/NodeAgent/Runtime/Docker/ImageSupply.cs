@@ -21,7 +21,7 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
     private readonly PullFallback _fallback = new(time);
 
     /// <summary>Many tasks of one service start together: the image is pulled once.</summary>
-    private readonly KeyedGate _pulls = new();
+    private readonly KeyedLock _pulls = new();
 
     private static string TimeoutError => $"the registry did not respond within {ResponseTimeout.TotalSeconds:0} s";
 
@@ -98,12 +98,12 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
         // The containers of a pod share one header, but may come from different registries.
         task = task with { RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth) };
         // The key includes the credentials, so a task cannot reuse the result of another task's authenticated pull.
-        using var turn = await _pulls.EnterAsync($"{task.Container.Image} {task.RegistryAuth}", ct);
+        using var pullLock = await _pulls.EnterAsync($"{task.Container.Image} {task.RegistryAuth}", ct);
         var isPresent = await HasAsync(task.Container.Image, ct);
         if (isPresent && !mustBeNew)
             return "";
         // Reuse the result of a pull that began after this request.
-        if (turn.Left is PullOutcome last && last.Began >= requestedAt)
+        if (pullLock.Left is PullOutcome last && last.Began >= requestedAt)
             return last.Refusal;
         var began = time.GetTimestamp();
         var progressed = () => _fallback.NoteProgress(task.Container.Image);
@@ -111,7 +111,7 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
             ? TryPullAsync(task, ct)
             : _puller.PullAsync(task.Container.Image, task.RegistryAuth, progressed, ct);
         var error = await (store?.TrackPullAsync(task.Container.Image, pull, ct) ?? pull());
-        turn.Left = new PullOutcome(began, error);
+        pullLock.Left = new PullOutcome(began, error);
         return error;
     }
 

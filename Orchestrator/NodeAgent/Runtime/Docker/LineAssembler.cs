@@ -10,7 +10,7 @@ internal sealed class LineAssembler(TaskId task)
 {
     public const int MaxLineBytes = 64 * 1024;
 
-    private readonly ArrayBufferWriter<byte> _open = new();
+    private readonly ArrayBufferWriter<byte> _partial = new();
     private LogPiece _first;
 
     public IEnumerable<LogLine> Add(LogPiece piece)
@@ -19,35 +19,35 @@ internal sealed class LineAssembler(TaskId task)
         while (!text.IsEmpty)
         {
             var newline = text.Span.IndexOf((byte)'\n');
-            var length = Math.Min(newline < 0 ? text.Length : newline + 1, MaxLineBytes - _open.WrittenCount);
+            var length = Math.Min(newline < 0 ? text.Length : newline + 1, MaxLineBytes - _partial.WrittenCount);
             var part = text[..length];
             text = text[length..];
-            var whole = part.Span[^1] == '\n';
-            if (whole && _open.WrittenCount == 0)
+            var endsLine = part.Span[^1] == '\n';
+            if (endsLine && _partial.WrittenCount == 0)
             {
                 yield return Line(piece, part);
                 continue;
             }
-            Keep(piece, part);
-            if (whole || _open.WrittenCount == MaxLineBytes)
-                yield return TakeOpen();
+            Buffer(piece, part);
+            if (endsLine || _partial.WrittenCount == MaxLineBytes)
+                yield return TakePartial();
         }
     }
 
     /// <summary>Returns the unterminated last line, if any, at the end of the log.</summary>
-    public IEnumerable<LogLine> Finish() => _open.WrittenCount > 0 ? [TakeOpen()] : [];
+    public IEnumerable<LogLine> Finish() => _partial.WrittenCount > 0 ? [TakePartial()] : [];
 
-    private void Keep(LogPiece piece, ReadOnlyMemory<byte> part)
+    private void Buffer(LogPiece piece, ReadOnlyMemory<byte> part)
     {
-        if (_open.WrittenCount == 0)
+        if (_partial.WrittenCount == 0)
             _first = piece;
-        _open.Write(part.Span);
+        _partial.Write(part.Span);
     }
 
-    private LogLine TakeOpen()
+    private LogLine TakePartial()
     {
-        var line = Line(_first, _open.WrittenMemory.ToArray());
-        _open.ResetWrittenCount();
+        var line = Line(_first, _partial.WrittenMemory.ToArray());
+        _partial.ResetWrittenCount();
         return line;
     }
 

@@ -2,13 +2,13 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>What the engine stored as one message: a line, or a part of a long one.</summary>
+/// <summary>One log message of the engine: a line, or a part of a long line.</summary>
 internal readonly record struct LogPiece(LogStream Stream, DateTimeOffset Timestamp, ReadOnlyMemory<byte> Text)
 {
     /// <summary><c>2006-01-02T15:04:05.000000000Z</c>; a zone such as <c>+02:00</c> is longer.</summary>
     private const int MinStampBytes = 30;
 
-    /// <summary>The longest stamp and the space behind it.</summary>
+    /// <summary>The longest timestamp and the space after it.</summary>
     public const int MaxStampBytes = 36;
 
     /// <summary>Splits off the timestamp. Uses the fallback if there is none (the engine's own messages).</summary>
@@ -17,7 +17,7 @@ internal readonly record struct LogPiece(LogStream Stream, DateTimeOffset Timest
             ? new LogPiece(stream, moment, message[length..])
             : new LogPiece(stream, fallback, message);
 
-    /// <param name="length">bytes of the stamp and the space behind it</param>
+    /// <param name="length">bytes of the timestamp and the space after it</param>
     public static bool TryStamp(ReadOnlySpan<byte> text, out DateTimeOffset moment, out int length)
     {
         moment = default;

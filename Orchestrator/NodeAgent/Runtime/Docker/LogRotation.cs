@@ -14,7 +14,7 @@ internal sealed class LogRotation(EngineClient client, ClusterId cluster)
     private const string MaxFiles = "max-file";
 
     private readonly InertContainers _containers = new(client);
-    private readonly KeyedGate _probing = new();
+    private readonly KeyedLock _probing = new();
     private volatile string _engineDriver = "";
 
     /// <summary>Null until it is read, and after the engine may have restarted with other settings.</summary>
@@ -55,10 +55,10 @@ internal sealed class LogRotation(EngineClient client, ClusterId cluster)
     private async Task<LogConfig> ReadDefaultAsync(string image, CancellationToken ct)
     {
         var name = $"swarmnet-log-settings-{cluster}";
-        using var turn = await _probing.EnterAsync(name, ct);
+        using var probeLock = await _probing.EnterAsync(name, ct);
         if (_engineDefault is { } known)
             return known;
-        await _containers.RemoveAsync(name, ct); // of an interrupted attempt
+        await _containers.RemoveAsync(name, ct); // left by an interrupted attempt
         var id = await _containers.CreateAsync(name, image, InertPurposes.LogSettings, ct);
         var found = await client.FindContainerAsync(id, ct)
             ?? throw new RuntimeException(RuntimeFailure.NotYet, $"container {name} was removed outside of swarmnet");

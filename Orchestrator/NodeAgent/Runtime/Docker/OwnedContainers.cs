@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// </summary>
 internal sealed class OwnedContainers
 {
-    /// <summary>By id: whether it is known to have all networks that it needs for its start.</summary>
+    /// <summary>By id: whether the container is known to have joined all of its networks.</summary>
     private volatile ConcurrentDictionary<string, bool> _ids = new(StringComparer.Ordinal);
 
     public bool Contains(string id) => _ids.ContainsKey(id);

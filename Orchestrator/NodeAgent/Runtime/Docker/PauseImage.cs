@@ -7,8 +7,7 @@ using Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Loads <see cref="PauseProgram"/> into the engine. The image is not in the ledger, so it is never collected.
-/// </summary>
+/// <summary>Loads <see cref="PauseProgram"/> into the engine. The image is untracked, and so never pruned.</summary>
 internal sealed class PauseImage(EngineClient client)
 {
     /// <summary>No registry can have this host name. A changed program needs a new tag.</summary>
@@ -18,12 +17,12 @@ internal sealed class PauseImage(EngineClient client)
 
     private static readonly TimeSpan LoadTimeout = TimeSpan.FromSeconds(50);
 
-    private readonly KeyedGate _loads = new();
+    private readonly KeyedLock _loads = new();
 
     /// <returns>true if the image was missing</returns>
     public async Task<bool> RequireAsync(CancellationToken ct)
     {
-        using var turn = await _loads.EnterAsync(Name, ct);
+        using var loadLock = await _loads.EnterAsync(Name, ct);
         if (await ExistsAsync(ct))
             return false;
         var error = "";

@@ -3,7 +3,8 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>The copies that tasks wait for. The leader finds them in the node's description.</summary>
+/// <summary>Pending requests for image copies from other nodes. The leader reads them from the node's description.
+/// </summary>
 internal sealed class PeerRequests
 {
     private readonly ConcurrentDictionary<TaskCompletionSource<string>, (PeerImage Image, string Tag)> _waiting = new();

@@ -29,11 +29,11 @@ internal sealed class PodCreator(EngineClient client)
     {
         NodeNetwork = $"container:{role.PauseId}",
         OwnPorts = [],
-        // The task has one header, but its images may come from several registries.
+        // The task has one auth header, but its images may come from several registries.
         RegistryAuth = RegistryCredentials.HeaderFor(task.Container.Image, task.RegistryAuth),
     };
 
-    /// <summary>The engine's default is the pause container's id, which the cluster's DNS does not know.</summary>
+    /// <summary>The default host name is the pause container's id, which the cluster's DNS does not know.</summary>
     internal static string HostnameOf(RuntimeTask pause) =>
         pause.Container.Hostname.Length > 0 || pause.Networks.IsEmpty || ContainerMapper.SharesNetwork(pause)
             ? pause.Container.Hostname

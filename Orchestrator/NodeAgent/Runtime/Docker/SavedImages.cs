@@ -6,15 +6,15 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// </summary>
 internal sealed class SavedImages(ImageCalls engine, string directory)
 {
-    private readonly KeyedGate _gate = new();
+    private readonly KeyedLock _gate = new();
 
     public bool Has(LedgerEntry entry) => entry.Pushed.Length > 0 && File.Exists(PathOf(entry));
 
-    /// <summary>Keeps archives of exactly these images, as far as the disk has room.</summary>
+    /// <summary>Saves archives of these images, as far as disk space allows, and deletes all others.</summary>
     /// <exception cref="RuntimeException">an archive cannot be written</exception>
     public async Task KeepAsync(IEnumerable<LedgerEntry> wanted, Func<string, long, bool> hasRoom, CancellationToken ct)
     {
-        using var turn = await _gate.EnterAsync(directory, ct);
+        using var directoryLock = await _gate.EnterAsync(directory, ct);
         var byPath = wanted.DistinctBy(PathOf).ToDictionary(PathOf);
         try
         {
@@ -40,7 +40,7 @@ internal sealed class SavedImages(ImageCalls engine, string directory)
             await engine.LoadAsync(archive, ct);
             return true;
         }
-        catch (Exception e) when (e is IOException || (e is RuntimeException refusal && refusal.Status() is not null))
+        catch (Exception e) when (e is IOException || (e is RuntimeException error && error.Status() is not null))
         {
             return false;
         }

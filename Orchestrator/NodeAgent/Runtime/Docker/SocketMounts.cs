@@ -12,7 +12,7 @@ public sealed partial class SocketMounts(EngineClient client, TaskSockets socket
 {
     private static readonly Backoff Retry = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(15), Jitter: 0);
 
-    /// <summary>Retries what the engine does not respond to. Call it after the daemon's sockets exist.</summary>
+    /// <summary>Retries while engine calls fail. Call it after the daemon's sockets exist.</summary>
     public async Task RenewAsync(CancellationToken ct)
     {
         HashSet<string> done = [];

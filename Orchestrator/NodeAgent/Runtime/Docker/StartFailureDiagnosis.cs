@@ -52,13 +52,13 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
             if (holder is not null || !PortUse.IsFree(port))
                 throw new RuntimeException(
                     RuntimeFailure.Rejected,
-                    $"host port {port.Published} is already in use on this node{By(holder, container)}: "
+                    $"host port {port.Published} is already in use on this node{HolderSuffix(holder, container)}: "
                     + error.Message,
                     error);
         }
     }
 
-    private static string By(ContainerListResponse? holder, ContainerInspectResponse own) =>
+    private static string HolderSuffix(ContainerListResponse? holder, ContainerInspectResponse own) =>
         holder?.Names?.FirstOrDefault() is { } name
         && ContainerLabels.NamespaceOf(holder.Labels) == ContainerLabels.NamespaceOf(own.Config?.Labels)
             ? $" by container {name.TrimStart('/')}"

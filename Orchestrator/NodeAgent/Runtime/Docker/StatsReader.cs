@@ -32,9 +32,9 @@ internal static class StatsReader
         };
     }
 
-    /// <param name="word">cgroup v1 begins it with a capital letter</param>
-    private static long Sum(IEnumerable<BlkioStatEntry> devices, string word) => devices
-        .Where(device => string.Equals(device.Op, word, StringComparison.OrdinalIgnoreCase))
+    /// <param name="operation">capitalized in cgroup v1</param>
+    private static long Sum(IEnumerable<BlkioStatEntry> devices, string operation) => devices
+        .Where(device => string.Equals(device.Op, operation, StringComparison.OrdinalIgnoreCase))
         .Sum(device => Number(device.Value));
 
     private static ulong InUse(MemoryStats memory)

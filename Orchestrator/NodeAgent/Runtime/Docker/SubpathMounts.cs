@@ -3,9 +3,9 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
-/// Rewrites the mounts of volume subpaths for engines before API 1.45. Each becomes a bind mount of a pin of
-/// <see cref="VolumeSubpaths"/>. The volume is also mounted below a masked directory, so that the engine knows that it
-/// is in use. Pure.
+/// Rewrites the mounts of volume subpaths for engines before API 1.45. Each becomes a bind mount of a pin, a host mount
+/// of the subpath that <see cref="VolumeSubpaths"/> creates. The volume is also mounted below a masked directory, so
+/// that the engine counts it as in use. Pure.
 /// </summary>
 internal static class SubpathMounts
 {
@@ -35,13 +35,13 @@ internal static class SubpathMounts
         {
             Type = MountType.Bind, Source = $"{pins}/{index}", Target = mount.Target, ReadOnly = mount.ReadOnly,
         });
-        var holders = subpaths.Select((mount, index) => mount with
+        var maskedMounts = subpaths.Select((mount, index) => mount with
         {
             Target = $"{Holder}/{index}", ReadOnly = true, Volume = mount.Volume! with { Subpath = "", NoCopy = true },
         });
         var container = task.Container with
         {
-            Mounts = [.. task.Container.Mounts.RemoveAll(IsSubpath), .. binds, .. holders],
+            Mounts = [.. task.Container.Mounts.RemoveAll(IsSubpath), .. binds, .. maskedMounts],
         };
         var body = ContainerMapper.Map(task with { Container = container }, api);
         body.HostConfig!.MaskedPaths = [.. Masked];

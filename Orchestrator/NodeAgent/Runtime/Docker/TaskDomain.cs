@@ -9,7 +9,7 @@ internal static class TaskDomain
     /// <summary>The kernel refuses a longer domain name, and the container would not start.</summary>
     private const int MaxKernelLength = 64;
 
-    private const string AddressWord = "addr@";
+    private const string AddressPrefix = "addr@";
 
     public static void AddTo(Engine.CreateContainerParameters body, RuntimeTask task)
     {
@@ -24,5 +24,5 @@ internal static class TaskDomain
 
     private static string? AddressOf(RuntimeTask task) =>
         task.Networks.SelectMany(network => network.Attachment.Split(' '))
-            .FirstOrDefault(word => word.StartsWith(AddressWord, StringComparison.Ordinal))?[AddressWord.Length..];
+            .FirstOrDefault(word => word.StartsWith(AddressPrefix, StringComparison.Ordinal))?[AddressPrefix.Length..];
 }

@@ -12,14 +12,14 @@ public sealed record TaskSockets(string Own, string Engine)
     /// <summary>The kernel's limit for the path of a socket.</summary>
     private const int MaxPathBytes = 107;
 
-    /// <summary>Only the daemon's user may enter it, because the sockets are as open as the engine's.</summary>
+    /// <summary>Accessible only to the daemon's user, because the sockets have the engine socket's mode.</summary>
     public string Folder => Own + ".d";
 
     public string Full => Path.Combine(Folder, "rw");
 
     public string ReadOnly => Path.Combine(Folder, "ro");
 
-    /// <summary>False when the API socket's path leaves no room for these.</summary>
+    /// <summary>False if the API socket's path is too long to derive these paths from it.</summary>
     public bool AreAvailable => Encoding.UTF8.GetByteCount(Full) <= MaxPathBytes;
 
     public bool IsEngine(string path) => Normalize(path) == Normalize(Engine) || Normalize(path) == "/run/docker.sock";
@@ -32,9 +32,9 @@ public sealed record TaskSockets(string Own, string Engine)
     public ContainerSpec Redirect(ContainerSpec container, DockerSocketMode mode)
     {
         var binds = container.Mounts.Where(mount => mount.Type == MountType.Bind).ToArray();
-        if (mode == DockerSocketMode.ReadOnly && binds.FirstOrDefault(mount => Exposes(mount.Source)) is { } wide)
+        if (mode == DockerSocketMode.ReadOnly && binds.FirstOrDefault(mount => Exposes(mount.Source)) is { } exposing)
             throw new RuntimeException(RuntimeFailure.Rejected, $"the Docker socket is to be read-only, but the mount "
-                + $"of {wide.Source} gives full access: mount only /var/run/docker.sock");
+                + $"of {exposing.Source} gives full access: mount only /var/run/docker.sock");
         if (mode == DockerSocketMode.Engine || !binds.Any(mount => IsEngine(mount.Source)))
             return container;
         if (!AreAvailable)

@@ -5,8 +5,8 @@ using Engine = Docker.DotNet.Models;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>A mount of a named volume whose directory this daemon can reach.</summary>
-/// <param name="NeedsMode">it is new, and is to be writable for everyone</param>
-/// <param name="NeedsGroup">it is to be given to the task's file system group</param>
+/// <param name="NeedsMode">the volume is new, and must become world-writable</param>
+/// <param name="NeedsGroup">the volume must be owned by the task's file system group</param>
 internal sealed record HostVolume(Mount Mount, string Directory, bool NeedsMode, bool NeedsGroup = false);
 
 /// <summary>
@@ -19,13 +19,13 @@ internal sealed class VolumeSetup(EngineClient client)
 
     public static bool Matters(RuntimeTask task) => task.Container.Mounts.Any(mount => Matters(task, mount));
 
-    /// <summary>Before the container's creation. Creates missing volumes, as the engine would.</summary>
+    /// <summary>Runs before the container is created. Creates missing volumes, as the engine would.</summary>
     /// <returns>the volumes to set up; without those of plugins or with driver options, which are not mounted</returns>
-    /// <exception cref="RuntimeException">Rejected: a directory that must be changed is out of reach</exception>
+    /// <exception cref="RuntimeException">Rejected: a directory that must be changed is inaccessible</exception>
     public async Task<ImmutableArray<HostVolume>> LocateAsync(RuntimeTask task, CancellationToken ct)
     {
         var located = ImmutableArray.CreateBuilder<HostVolume>();
-        foreach (var mount in task.Container.Mounts.Where(one => Matters(task, one)))
+        foreach (var mount in task.Container.Mounts.Where(entry => Matters(task, entry)))
         {
             var isChanged = NeedsGroup(task, mount) || ContainerOptions.IsWorldWritable(mount);
             var volume = await FindOrCreateAsync(mount, ct);
@@ -46,13 +46,13 @@ internal sealed class VolumeSetup(EngineClient client)
         return located.ToImmutable();
     }
 
-    /// <summary>After the container's creation, which gives an empty volume the image's owner and mode.</summary>
+    /// <summary>Runs after the container's creation, which gives an empty volume the image's owner and mode.</summary>
     public static async Task ApplyAsync(RuntimeTask task, ImmutableArray<HostVolume> volumes, CancellationToken ct)
     {
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsMode))
             Guard(mount, () => VolumeOwnership.MakeWorldWritable(directory));
         foreach (var (mount, directory, _, _) in volumes.Where(volume => volume.NeedsGroup))
-            await VolumeOwnership.GiveToGroupAsync(
+            await VolumeOwnership.ApplyGroupAsync(
                 directory, EngineNames.Plain(mount.Source), task.Privileges.FsGroup!.Value, ct);
     }
 
@@ -106,7 +106,7 @@ internal sealed class VolumeSetup(EngineClient client)
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {
-            var wanted = new Engine.VolumesCreateParameters
+            var request = new Engine.VolumesCreateParameters
             {
                 Name = mount.Source,
                 Driver = mount.Volume?.Driver?.Name ?? "",
@@ -114,7 +114,7 @@ internal sealed class VolumeSetup(EngineClient client)
                 Labels = mount.Volume?.Labels ?? StringMap.Empty,
             };
             return await client.AskAsync(
-                (docker, token) => docker.Volumes.CreateAsync(wanted, token), CreationTimeout, ct);
+                (docker, token) => docker.Volumes.CreateAsync(request, token), CreationTimeout, ct);
         }
     }
 }

@@ -14,7 +14,7 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// </param>
 internal sealed class VolumeSubpaths(string root)
 {
-    private const UnixFileMode Passage = (UnixFileMode)0b111_001_001;
+    private const UnixFileMode TraverseOnly = (UnixFileMode)0b111_001_001;
 
     /// <summary>Outside the daemon's runtime directory, which systemd and the package delete recursively.</summary>
     public static VolumeSubpaths Of(ClusterId cluster) => new($"/run/swarmnet-subpaths/{cluster}");
@@ -32,18 +32,18 @@ internal sealed class VolumeSubpaths(string root)
         RuntimeTask task, ImmutableArray<HostVolume> volumes, bool isEmulated, Func<Task<string>> create)
     {
         var mounts = task.Container.Mounts.Where(SubpathMounts.IsSubpath).ToArray();
-        var reached = volumes.Where(volume => SubpathMounts.IsSubpath(volume.Mount)).ToArray();
-        if (isEmulated && mounts.Except(reached.Select(volume => volume.Mount)).FirstOrDefault() is { } other)
+        var accessible = volumes.Where(volume => SubpathMounts.IsSubpath(volume.Mount)).ToArray();
+        if (isEmulated && mounts.Except(accessible.Select(volume => volume.Mount)).FirstOrDefault() is { } other)
             throw new RuntimeException(RuntimeFailure.Rejected, $"mount at {other.Target}: before Docker Engine 26, "
                 + "volume-subpath requires a local volume without driver options, and swarmnet running as root");
-        if (reached.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
+        if (accessible.Length == 0 || (!isEmulated && LibC.geteuid() != 0))
             return await create();
         var pins = isEmulated ? PinsOf(task.Name) : "";
         try
         {
-            Guard("prepare the subpaths", () => MakePlaceholders(pins, reached.Length));
+            Guard("prepare the subpaths", () => CreatePlaceholders(pins, accessible.Length));
             var id = await create();
-            Guard("prepare the subpaths", () => Record(id, pins, reached));
+            Guard("prepare the subpaths", () => Record(id, pins, accessible));
             return id;
         }
         catch
@@ -53,7 +53,7 @@ internal sealed class VolumeSubpaths(string root)
         }
     }
 
-    /// <summary>Before each start. Does nothing for a container without subpaths.</summary>
+    /// <summary>Runs before each start. Does nothing for a container without subpaths.</summary>
     /// <exception cref="RuntimeException">Rejected: a subpath is invalid, or contains a link</exception>
     public void Prepare(string containerId)
     {
@@ -76,7 +76,7 @@ internal sealed class VolumeSubpaths(string root)
             }
     }
 
-    /// <summary>After the container was removed.</summary>
+    /// <summary>Runs after the container was removed.</summary>
     public void Release(string containerId)
     {
         if (Load(containerId) is not { } record)
@@ -94,13 +94,13 @@ internal sealed class VolumeSubpaths(string root)
     /// The engine requires the source of a bind mount to exist. An engine that cannot see this tmpfs could not see the
     /// pins either, and then refuses the container instead of giving it an empty directory.
     /// </summary>
-    private void MakePlaceholders(string pins, int count)
+    private void CreatePlaceholders(string pins, int count)
     {
-        Directory.CreateDirectory(root, Passage);
+        Directory.CreateDirectory(root, TraverseOnly);
         if (pins.Length == 0)
             return;
         RemovePins(pins);
-        Directory.CreateDirectory(pins, Passage);
+        Directory.CreateDirectory(pins, TraverseOnly);
         Check(LibC.mount("swarmnet", pins, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, "mode=700,size=64k"));
         for (var index = 0; index < count; index++)
             Directory.CreateDirectory($"{pins}/{index}");

@@ -35,7 +35,7 @@ public static class AccessHelper
     }
 
     internal static RunRecord RequireRun(TaskDirectory directory) =>
-        RunRecord.Load(directory.RunFile) is { TaskLives: true } run ? run : throw NotRunning();
+        RunRecord.Load(directory.RunFile) is { IsTaskAlive: true } run ? run : throw NotRunning();
 
     /// <summary>Moves the calling thread, which must never be reused, to the task's network and mounts.</summary>
     internal static void EnterNamespaces(ProcessPlan plan, RunRecord run)
@@ -43,8 +43,8 @@ public static class AccessHelper
         if (plan.Space.IsHost)
             return;
         TaskNamespaces.Follow(run.Pid);
-        if (!run.TaskLives)
-            throw NotRunning(); // the id may have named another process
+        if (!run.IsTaskAlive)
+            throw NotRunning(); // the PID may have been reused
     }
 
     private static RuntimeException NotRunning() => new(RuntimeFailure.NotFound, "the task is not running");

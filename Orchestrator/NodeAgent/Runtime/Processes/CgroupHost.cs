@@ -7,16 +7,16 @@ internal sealed class CgroupHost
 {
     private const string Parent = "swarmnet";
     private const int Writable = 2; // W_OK
-    private static readonly string[] Wanted = ["memory", "cpu", "cpuacct", "pids"];
+    private static readonly string[] RequiredControllers = ["memory", "cpu", "cpuacct", "pids"];
 
     private readonly ImmutableArray<string> _bases;
 
     private CgroupHost(ImmutableArray<string> bases) => _bases = bases;
 
-    /// <summary>The groups of one task, as a plan names them.</summary>
+    /// <summary>The cgroups of one task, in the format of a process plan.</summary>
     internal ImmutableArray<string> GroupsOf(TaskId task) => [.. _bases.Select(root => $"{root}/{task.Value}")];
 
-    /// <summary>Names the limits that nothing here would enforce.</summary>
+    /// <summary>Names the limits that this host has no controller for.</summary>
     internal IEnumerable<string> Unenforced(ResourceLimits limits)
     {
         if (limits.MemoryBytes > 0 && !Has("memory"))
@@ -33,15 +33,15 @@ internal sealed class CgroupHost
     internal static CgroupHost Detect(string mount, Func<string, string?> openScope)
     {
         if (!File.Exists($"{mount}/cgroup.controllers"))
-            return new CgroupHost(Separate(mount));
-        return new CgroupHost(openScope(mount) is { } scope && TryDelegate(scope) ? [":" + scope] : Unified(mount));
+            return new CgroupHost(V1Bases(mount));
+        return new CgroupHost(openScope(mount) is { } scope && TryDelegate(scope) ? [":" + scope] : V2Bases(mount));
     }
 
     private bool Has(string controller) => _bases.Any(root =>
         root.StartsWith(controller + ":", StringComparison.Ordinal)
         || (root[0] == ':' && Controllers($"{root[1..]}/cgroup.controllers").Contains(controller)));
 
-    private static ImmutableArray<string> Unified(string mount)
+    private static ImmutableArray<string> V2Bases(string mount)
     {
         var root = $"{mount}/{Parent}";
         if (!TryCreate(root))
@@ -55,15 +55,15 @@ internal sealed class CgroupHost
     private static bool TryDelegate(string group)
     {
         var all = true;
-        foreach (var controller in Controllers($"{group}/cgroup.controllers").Intersect(Wanted))
+        foreach (var controller in Controllers($"{group}/cgroup.controllers").Intersect(RequiredControllers))
             all &= TaskCgroup.TryWrite($"{group}/cgroup.subtree_control", "+" + controller);
         return all;
     }
 
-    private static ImmutableArray<string> Separate(string mount)
+    private static ImmutableArray<string> V1Bases(string mount)
     {
         var bases = ImmutableArray.CreateBuilder<string>();
-        foreach (var controller in Wanted)
+        foreach (var controller in RequiredControllers)
             if (File.Exists($"{mount}/{controller}/tasks") && TryCreate($"{mount}/{controller}/{Parent}"))
                 bases.Add($"{controller}:{mount}/{controller}/{Parent}");
         return bases.ToImmutable();

@@ -67,7 +67,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
     /// <summary>One reader's coalesced changes. An overflow triggers a full resync.</summary>
     private sealed class Subscription
     {
-        private readonly Lock _gate = new();
+        private readonly Lock _lock = new();
         private readonly HashSet<string> _changed = new(StringComparer.Ordinal);
         private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(
             new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
@@ -77,7 +77,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
 
         internal void Put(string? taskId)
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (taskId is null || _changed.Count >= MaxPending)
                     _all = true;
@@ -90,7 +90,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
 
         internal void Tick()
         {
-            lock (_gate)
+            lock (_lock)
                 _sweep = true;
             _wake.Writer.TryWrite(true);
         }
@@ -101,7 +101,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
             await _wake.Reader.ReadAsync(ct);
             HashSet<string?> changed;
             bool due;
-            lock (_gate)
+            lock (_lock)
             {
                 changed = [.. _changed];
                 if (_all)

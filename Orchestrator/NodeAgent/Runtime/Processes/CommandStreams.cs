@@ -16,7 +16,7 @@ internal sealed class CommandStreams
     private readonly string? _terminal;
     private readonly int[] _commandEnds = [];
 
-    /// <param name="owner">of the command's ends, so that it can open <c>/dev/stdout</c>; null: this user</param>
+    /// <param name="owner">owns the command's ends, so that it can open <c>/dev/stdout</c>; null: this user</param>
     internal CommandStreams(bool isTerminal, uint? owner)
     {
         if (isTerminal)

@@ -12,20 +12,20 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
     private readonly ConcurrentDictionary<string, WatchedContainer> _entries = new(StringComparer.Ordinal);
 
     /// <summary>Adds health to the observation, and starts or stops the checks to match the task's state.</summary>
-    internal ContainerObservation Complete(ProcessPlan plan, ContainerObservation seen)
+    internal ContainerObservation Complete(ProcessPlan plan, ContainerObservation observed)
     {
         if (plan.HealthTest.IsEmpty)
-            return seen;
-        if (seen.State != ContainerState.Running)
-            return seen with
+            return observed;
+        if (observed.State != ContainerState.Running)
+            return observed with
             {
-                Health = Forget(seen.ContainerId) ?? ContainerHealth.Starting,
-                HealthOutput = _entries.GetValueOrDefault(seen.ContainerId)?.Output ?? "",
+                Health = Forget(observed.ContainerId) ?? ContainerHealth.Starting,
+                HealthOutput = _entries.GetValueOrDefault(observed.ContainerId)?.Output ?? "",
             };
-        var entry = _entries.GetOrAdd(seen.ContainerId, static _ => new WatchedContainer());
-        entry.Begin(ending => new HealthProbe(plan, seen.Pid, time, line => entry.Output = line).RunAsync(
-            seen.StartedAt ?? time.GetUtcNow(), health => Report(seen.ContainerId, entry, health), ending));
-        return seen with { Health = entry.Health, HealthOutput = entry.Output };
+        var entry = _entries.GetOrAdd(observed.ContainerId, static _ => new WatchedContainer());
+        entry.Begin(token => new HealthProbe(plan, observed.Pid, time, line => entry.Output = line).RunAsync(
+            observed.StartedAt ?? time.GetUtcNow(), health => Report(observed.ContainerId, entry, health), token));
+        return observed with { Health = entry.Health, HealthOutput = entry.Output };
     }
 
     internal ContainerHealth? Forget(string containerId)
@@ -58,8 +58,8 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
 
     private sealed class WatchedContainer : IAsyncDisposable
     {
-        private readonly CancellationTokenSource _ending = new();
-        private readonly Lock _gate = new();
+        private readonly CancellationTokenSource _lifetime = new();
+        private readonly Lock _lock = new();
         private Task? _loop;
         private bool _ended;
 
@@ -69,19 +69,19 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
 
         internal void Begin(Func<CancellationToken, Task> loop)
         {
-            lock (_gate)
+            lock (_lock)
                 if (!_ended)
-                    _loop ??= loop(_ending.Token);
+                    _loop ??= loop(_lifetime.Token);
         }
 
         internal void End()
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (_ended)
                     return;
                 _ended = true;
-                _ending.CancelSoon();
+                _lifetime.CancelSoon();
             }
         }
 
@@ -97,7 +97,7 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
                 // Expected after End().
             }
 
-            _ending.Dispose();
+            _lifetime.Dispose();
         }
     }
 }
@@ -111,19 +111,19 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
 
     private readonly TaskCommand _command = new(plan, pid);
 
-    /// <summary>Until cancelled.</summary>
+    /// <summary>Runs until cancelled.</summary>
     internal async Task RunAsync(DateTimeOffset startedAt, Action<ContainerHealth> report, CancellationToken ct)
     {
         var health = plan.Health;
-        var course = new HealthTracker(health, startedAt);
+        var tracker = new HealthTracker(health, startedAt);
         while (true)
         {
-            var pause = course.IsInStartPeriod(time.GetUtcNow())
+            var interval = tracker.IsInStartPeriod(time.GetUtcNow())
                 ? Or(health.StartInterval, DefaultStartInterval)
                 : Or(health.Interval, DefaultInterval);
-            await LongWait.DelayAsync(pause, time, ct);
-            course = course.After(await SucceedsAsync(ct), time.GetUtcNow());
-            report(course.Health);
+            await LongWait.DelayAsync(interval, time, ct);
+            tracker = tracker.After(await SucceedsAsync(ct), time.GetUtcNow());
+            report(tracker.Health);
         }
     }
 
@@ -135,10 +135,10 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
         try
         {
             var limit = LongWait.Capped(Or(plan.Health.Timeout, DefaultInterval));
-            var end = await _command.RunAsync(command, limit, time, ct);
-            if (end is { ExitCode: not 0, LastWords.Length: > 0 })
-                onOutput(end.LastWords);
-            return end.ExitCode == 0;
+            var result = await _command.RunAsync(command, limit, time, ct);
+            if (result is { ExitCode: not 0, LastWords.Length: > 0 })
+                onOutput(result.LastWords);
+            return result.ExitCode == 0;
         }
         catch (Exception e) when (e is Win32Exception or IOException)
         {

@@ -7,7 +7,7 @@ internal static class HostPorts
 {
     private const int Attempts = 64;
 
-    /// <param name="wanted">as published; 0 = pick one</param>
+    /// <param name="wanted">a published port of 0 means any free port</param>
     /// <param name="taken">assigned to other tasks, which may not have bound them yet</param>
     /// <exception cref="RuntimeException">Rejected: a port is in use</exception>
     internal static ImmutableArray<PortConfig> Assign(
@@ -29,8 +29,8 @@ internal static class HostPorts
         return ports.MoveToImmutable();
     }
 
-    /// <summary><c>PORT</c> is the first port's number; every port has a variable named by its target,
-    /// and its address when it is not to listen on all of them.</summary>
+    /// <summary><c>PORT</c> is the first port's number. Each port has a variable named after its target port, and
+    /// another for its address if it is bound to a specific one.</summary>
     internal static IEnumerable<string> Variables(ImmutableArray<PortConfig> ports)
     {
         if (!ports.IsEmpty)

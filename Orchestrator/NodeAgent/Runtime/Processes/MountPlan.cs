@@ -25,9 +25,9 @@ internal sealed record MountPlan(string Source, string Target)
 
     internal static ImmutableArray<MountPlan> Read(ImmutableArray<string> fields) => fields.IsEmpty ? [] :
     [
-        .. fields.Chunk(Fields).Select(one => new MountPlan(one[0], one[1])
+        .. fields.Chunk(Fields).Select(row => new MountPlan(row[0], row[1])
         {
-            ReadOnly = one[2] == "ro", Subpath = one[3], Volume = one[4], VolumeId = one[5],
+            ReadOnly = row[2] == "ro", Subpath = row[3], Volume = row[4], VolumeId = row[5],
         }),
     ];
 }

@@ -49,30 +49,30 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
             if (plan.ReadOnly)
                 continue;
             var group = task.Privileges.FsGroup;
-            if (account is not null && IsUnclaimed(plan, isInUse))
+            if (account is not null && CanChangeOwner(plan, isInUse))
                 TaskFolder.Give(
                     plan.Source, account.User, (uint?)group ?? account.Group, File.GetUnixFileMode(plan.Source));
             if (group is not null)
-                VolumeOwnership.GiveToGroup(plan.Source, mount.Source, group.Value, CancellationToken.None);
+                VolumeOwnership.ApplyGroup(plan.Source, mount.Source, group.Value, CancellationToken.None);
         }
     }
 
     /// <summary>The slow part of <see cref="Create"/>, which can run while other tasks are prepared.</summary>
-    internal async Task GiveExistingToGroupAsync(RuntimeTask task, CancellationToken ct)
+    internal async Task ApplyGroupToExistingAsync(RuntimeTask task, CancellationToken ct)
     {
         if (task.Privileges.FsGroup is not { } group)
             return;
         foreach (var plan in Plan(task).Where(plan => !plan.ReadOnly && volumes.Find(plan.Volume) is not null))
-            await VolumeOwnership.GiveToGroupAsync(plan.Source, EngineNames.Plain(plan.Volume), group, ct);
+            await VolumeOwnership.ApplyGroupAsync(plan.Source, EngineNames.Plain(plan.Volume), group, ct);
     }
 
-    /// <summary>A user who has data in the volume, or is about to write some, keeps it.</summary>
-    private bool IsUnclaimed(MountPlan plan, Func<string, bool> isInUse) =>
+    /// <summary>The owner may change only if no user has data in the volume or is about to write some.</summary>
+    private bool CanChangeOwner(MountPlan plan, Func<string, bool> isInUse) =>
         !Directory.EnumerateFileSystemEntries(plan.Source).Any()
-        && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsAwaited(plan)));
+        && (FileCalls.Stat(plan.Source, followsLink: false)?.User == 0 || !(isInUse(plan.Volume) || IsReserved(plan)));
 
     /// <summary>All containers of a pod are prepared before the first one starts.</summary>
-    private bool IsAwaited(MountPlan plan) => states.All().Any(other =>
+    private bool IsReserved(MountPlan plan) => states.All().Any(other =>
         other.Space.Mounts.Any(mount => mount.Source == plan.Source && !mount.ReadOnly)
         && states.Observe(other).State == ContainerState.Created);
 
@@ -136,8 +136,8 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
             $"waiting for {source.Dependency.Service} to run on this node: this task shares its "
             + source.Dependency.What);
 
-    private static string NeedsDocker(string what) =>
-        $"the process runtime does not support {what}; start Docker on this node for containers";
+    private static string NeedsDocker(string feature) =>
+        $"the process runtime does not support {feature}; start Docker on this node for containers";
 
     private static string Normalized(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 }

@@ -7,8 +7,8 @@ using Orchestrator.NodeAgent.Runtime.TaskAccess;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>
-/// One command of a client, with the user, environment, directory, limits, namespaces and cgroups of a task. It runs
-/// in an <see cref="AccessHelper"/>, whose exit ends the threads that still block.
+/// Runs a client's exec command with the user, environment, directory, limits, namespaces and cgroups of a task. It
+/// runs in an <see cref="AccessHelper"/>, whose exit ends the threads that still block.
 /// </summary>
 internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel channel, TimeProvider time)
 {
@@ -42,10 +42,10 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
 
         var process = new CommandProcess(ProcFiles.Read(pid) ?? new ProcEntry(pid, 0, pid, 'R'));
         var exit = DedicatedThread.RunAsync(() => ShimProcess.AwaitExit(pid));
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var token = life.Token;
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var token = lifetime.Token;
         _ = DedicatedThread.RunAsync(() => SendInput(streams, request.Stdin, token));
-        var others = Task.WhenAll(ControlAsync(streams, process, token), EndWithTaskAsync(process, token));
+        var watchers = Task.WhenAll(ControlAsync(streams, process, token), EndWithTaskAsync(process, token));
         try
         {
             await DedicatedThread.RunAsync(() => ReceiveOutput(streams, exit, ct));
@@ -58,8 +58,8 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
         finally
         {
-            await life.CancelAsync();
-            await others.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAsync();
+            await watchers.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -116,7 +116,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or InvalidDataException)
         {
-            // The command reads no more, or the client is gone.
+            // The command has closed its input, or the client has disconnected.
         }
     }
 
@@ -164,7 +164,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
     /// <summary>Without writable cgroups, nothing else ends the command with its task.</summary>
     private async Task EndWithTaskAsync(CommandProcess process, CancellationToken ct)
     {
-        while (run.TaskLives)
+        while (run.IsTaskAlive)
             await Task.Delay(TaskCheckInterval, time, ct);
         await process.EndAsync(time);
     }

@@ -41,6 +41,7 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
     /// Reading twice is cheap because logs are bounded. Buffering the last N lines would let clients control memory
     /// use.
     /// </summary>
+    /// <remarks>The filter only counts the matching lines, and selects none.</remarks>
     private async Task<long> CountAsync(LogOptions options, CancellationToken ct)
     {
         await using var cursor = new LogCursor(directory);
@@ -67,7 +68,7 @@ internal sealed class LogPieces(Func<LogLine, bool> isWanted)
 {
     private readonly LineBegin?[] _open = new LineBegin?[(int)LogStream.System + 1];
 
-    /// <returns>null when its line is not wanted</returns>
+    /// <returns>null if the piece's line is filtered out</returns>
     internal LogLine? Take(LogLine piece)
     {
         ref var open = ref _open[(int)piece.Stream];
@@ -93,7 +94,7 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
     /// <summary>Whether files were deleted unread since the first read, or since the previous call.</summary>
     internal bool TakeGap() => Interlocked.Exchange(ref _hasGap, false);
 
-    /// <returns>the next whole line without its end, valid until the next call; null when there is none yet</returns>
+    /// <returns>the next line without its newline, valid until the next call; null if there is none yet</returns>
     internal async Task<ReadOnlyMemory<byte>?> NextAsync(CancellationToken ct)
     {
         while (true)
@@ -111,7 +112,7 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
 
             // The next file is created after the last write to this one. Once it exists, one more read of this file
             // gets all remaining data.
-            if (Following() is not { } next)
+            if (NextFileNumber() is not { } next)
             {
                 _hasStarted = true;
                 return null;
@@ -136,7 +137,7 @@ internal sealed class LogCursor(TaskDirectory directory) : IAsyncDisposable
         return count > 0;
     }
 
-    private int? Following()
+    private int? NextFileNumber()
     {
         foreach (var number in directory.LogNumbers())
             if (number > _number)

@@ -43,13 +43,13 @@ internal sealed class ProcessObserver(ProcessRuntimeOptions options)
         if (run is null)
             return seen;
         seen = seen with { StartedAt = run.StartedAt, State = ContainerState.Running, Pid = run.Pid };
-        if (run.ShimLives)
+        if (run.IsShimAlive)
             return seen;
 
         // The shim may have written the exit record and exited between the two checks.
         if (ExitRecord.Load(directory.ExitFile) is { } late)
             return Ended(seen, run, late);
-        if (run.TaskLives)
+        if (run.IsTaskAlive)
             return seen with { Error =
                 "the supervisor of the task was killed: its log has ended and its exit code will be lost" };
         var isRebooted = run.BootId != ProcFiles.BootId();

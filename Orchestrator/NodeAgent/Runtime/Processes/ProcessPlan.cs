@@ -6,7 +6,7 @@ internal sealed record ProcessPlan
     /// <summary>For a member of a pod, see <see cref="PodProcesses.IdOf"/>.</summary>
     internal required TaskId TaskId { get; init; }
 
-    /// <summary>The id of the task that it is a member of; empty for a main process.</summary>
+    /// <summary>The id of the pod's task if this process is a member of a pod; empty for a main process.</summary>
     internal string Pod { get; init; } = "";
 
     /// <inheritdoc cref="ContainerObservation.Member"/>
@@ -47,7 +47,7 @@ internal sealed record ProcessPlan
 
     internal HealthCheck Health { get; init; } = new();
 
-    internal SpacePlan Space { get; init; } = SpacePlan.OfHost;
+    internal SandboxPlan Space { get; init; } = SandboxPlan.OfHost;
 
     internal void Save(string path)
     {
@@ -117,7 +117,7 @@ internal sealed record ProcessPlan
                 StartInterval = new TimeSpan(file.Number("startinterval")),
                 Retries = (int)file.Number("retries"),
             },
-            Space = SpacePlan.Read(file),
+            Space = SandboxPlan.Read(file),
         };
     }
 }

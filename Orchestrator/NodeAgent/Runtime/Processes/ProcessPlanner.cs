@@ -12,7 +12,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     private const long MinMemory = 6 << 20;
 
     /// <exception cref="RuntimeException">Rejected: this host cannot run the task as specified</exception>
-    internal ProcessPlan Plan(RuntimeTask task, SpacePlan ns, ImmutableArray<PortConfig> ports)
+    internal ProcessPlan Plan(RuntimeTask task, SandboxPlan ns, ImmutableArray<PortConfig> ports)
     {
         var spec = task.Container;
         Unsupported.Check(spec, ns);
@@ -48,7 +48,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         env.LastOrDefault(variable =>
             variable.StartsWith("PATH=", StringComparison.Ordinal))?[5..] ?? ProgramPath.Default;
 
-    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SpacePlan ns)
+    private ImmutableArray<string> Program(ContainerSpec spec, string path, string directory, SandboxPlan ns)
     {
         ImmutableArray<string> argv = spec.Command is [""] ? spec.Args : [.. spec.Command, .. spec.Args];
         if (spec.Command.IsEmpty || argv.IsEmpty)
@@ -68,7 +68,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     }
 
     /// <summary>Only the task can see a program in one of its mounts, so its existence is not checked.</summary>
-    private static string? PathInMount(string program, string directory, SpacePlan ns)
+    private static string? PathInMount(string program, string directory, SandboxPlan ns)
     {
         if (!program.Contains('/'))
             return null;
@@ -133,7 +133,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
     /// <summary>In its own network namespace, the task listens directly on the target port.</summary>
     private static PortConfig OnTargetPort(PortConfig port) => port with { Published = port.Target, HostIp = "" };
 
-    private static string Directory(ContainerSpec spec, SpacePlan ns)
+    private static string Directory(ContainerSpec spec, SandboxPlan ns)
     {
         var directory = spec.Dir.Length == 0 ? "/" : spec.Dir;
         if (!directory.StartsWith('/') || !(System.IO.Directory.Exists(directory) || ns.Mounts.Any(mount =>
@@ -194,7 +194,7 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         return signal!.Value;
     }
 
-    private static ImmutableArray<string> HealthTest(HealthCheck? health, SpacePlan ns)
+    private static ImmutableArray<string> HealthTest(HealthCheck? health, SandboxPlan ns)
     {
         var test = health?.Test ?? [];
         if (test is not ([] or ["NONE", ..] or ["CMD", _, ..] or ["CMD-SHELL", _]))

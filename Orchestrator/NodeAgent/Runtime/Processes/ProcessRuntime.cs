@@ -15,7 +15,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly ProcessObserver _states;
-    private readonly SpacePlanner _namespaces;
+    private readonly SandboxPlanner _namespaces;
     private readonly ProcessVolumes _volumes;
     private readonly MountPlanner _mounts;
     private readonly TaskStopper _stopper;
@@ -23,7 +23,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private readonly HealthMonitor _health;
     private readonly ShimLauncher _launcher;
     private readonly Lazy<CgroupHost> _cgroups = new(() => CgroupHost.Detect());
-    private readonly TaskGates _locks = new();
+    private readonly TaskLocks _locks = new();
     private readonly SemaphoreSlim _planning = new(1);
     private int _warned;
 
@@ -31,7 +31,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     {
         (_options, _time, _log) = (options, time, log);
         _states = new ProcessObserver(options);
-        _namespaces = new SpacePlanner(_states);
+        _namespaces = new SandboxPlanner(_states);
         _volumes = new ProcessVolumes(options.VolumeRoot, time);
         _mounts = new MountPlanner(_volumes, _states);
         _stopper = new TaskStopper(_states, time);
@@ -53,7 +53,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         var original = task;
         task = PodProcesses.AsTask(task);
         var id = task.TaskId.Value;
-        await _mounts.GiveExistingToGroupAsync(task, ct);
+        await _mounts.ApplyGroupToExistingAsync(task, ct);
 
         // Serialized, so that two tasks cannot be assigned the same port.
         await _planning.WaitAsync(ct);
@@ -283,7 +283,7 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
         }
     }
 
-    private static void WriteHosts(TaskDirectory directory, SpacePlan ns)
+    private static void WriteHosts(TaskDirectory directory, SandboxPlan ns)
     {
         File.WriteAllLines(directory.HostsFile, ns.Hosts);
         File.SetUnixFileMode(

@@ -21,23 +21,23 @@ internal sealed class ProcessTaskAccess(ProcessRuntimeOptions options, ProcessOb
     {
         states.Require(containerId);
         using var helper = Start(states.At(containerId));
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
-        var complaint = helper.Errors.ReadToEndAsync(life.Token);
-        var input = SendAsync(request, client, helper.Input, life.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        var stderr = helper.Errors.ReadToEndAsync(lifetime.Token);
+        var input = SendAsync(request, client, helper.Input, lifetime.Token);
         try
         {
             await helper.Output.BaseStream.CopyToAsync(client, ct);
             await helper.WaitForExitAsync(ct);
             if (helper.ExitCode != 0)
                 throw new InvalidOperationException(
-                    $"the helper for task {containerId} exited with code {helper.ExitCode}: {await complaint}");
+                    $"the helper for task {containerId} exited with code {helper.ExitCode}: {await stderr}");
             await input;
         }
         finally
         {
             // The helper ends its command when its input is closed, and needs no supervision for that.
-            await life.CancelAsync();
-            await Task.WhenAll(input, complaint).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lifetime.CancelAsync();
+            await Task.WhenAll(input, stderr).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

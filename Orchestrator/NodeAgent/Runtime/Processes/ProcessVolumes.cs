@@ -20,7 +20,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     private const UnixFileMode DataMode = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.GroupExecute
         | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Signal _changed = new(time);
 
     /// <exception cref="RuntimeException">Rejected: the name is invalid</exception>
@@ -76,7 +76,7 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     internal EngineVolume Create(string name, string id)
     {
         var path = Path.GetDirectoryName(DataOf(name))!;
-        lock (_gate)
+        lock (_lock)
         {
             if (Find(name) is { } found)
                 return found;
@@ -96,13 +96,13 @@ internal sealed class ProcessVolumes(string root, TimeProvider time)
     internal static void CreateData(string path)
     {
         Directory.CreateDirectory(path);
-        File.SetUnixFileMode(path, DataMode); // whatever the daemon's umask
+        File.SetUnixFileMode(path, DataMode); // regardless of the daemon's umask
     }
 
     /// <summary>Makes the volume disappear at once. <see cref="DeleteDetached"/> frees its space.</summary>
     internal void Detach(string name)
     {
-        lock (_gate)
+        lock (_lock)
         {
             Directory.Move(Path.Combine(root, name), Path.Combine(root, RemovedPrefix + Path.GetRandomFileName()));
             DurableFile.FlushDirectory(root);

@@ -12,9 +12,9 @@ internal sealed record RunRecord(int Pid, long PidStart, int ShimPid, long ShimS
 
     internal DateTimeOffset StartedAt { get; init; }
 
-    internal bool TaskLives => BootId == ProcFiles.BootId() && ProcFiles.Lives(Pid, PidStart);
+    internal bool IsTaskAlive => BootId == ProcFiles.BootId() && ProcFiles.Lives(Pid, PidStart);
 
-    internal bool ShimLives => BootId == ProcFiles.BootId() && ProcFiles.Lives(ShimPid, ShimStart);
+    internal bool IsShimAlive => BootId == ProcFiles.BootId() && ProcFiles.Lives(ShimPid, ShimStart);
 
     internal void Save(string path)
     {

@@ -88,7 +88,7 @@ public static class Shim
         catch (IOException)
         {
             // Without a run record, the daemon could not find the task again.
-            ShimProcess.KillRest(pid, cgroup);
+            ShimProcess.KillRemaining(pid, cgroup);
             throw;
         }
     }
@@ -100,7 +100,7 @@ public static class Shim
         var pid = RunRecord.Load(directory.RunFile)?.Pid ?? 0;
         var code = ShimProcess.AwaitExit(pid);
         var finished = time.GetUtcNow();
-        ShimProcess.KillRest(pid, cgroup);
+        ShimProcess.KillRemaining(pid, cgroup);
         pump.Finish();
         SaveExit(new ExitRecord(code) { OutOfMemory = cgroup.OutOfMemory(), FinishedAt = finished }, directory);
         cgroup.Remove();

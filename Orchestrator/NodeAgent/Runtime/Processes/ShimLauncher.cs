@@ -8,11 +8,11 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
 {
     private const int MaxErrorLength = 4096;
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
-    private static readonly byte[] Go = [(byte)'g'];
+    private static readonly byte[] Confirmation = [(byte)'g'];
 
     /// <summary>
-    /// A small heap, no diagnostics server, no tiers of compilation and no profiling: about 5 MB of memory of its own
-    /// for each task; the other 25 MB of its resident set are the binary's pages, which all shims share.
+    /// A small heap, and no diagnostics server, tiered compilation or profiling: about 5 MB of private memory per task.
+    /// The other 25 MB of a shim's resident set are the binary's pages, which all shims share.
     /// </summary>
     private static readonly (string Name, string Value)[] Settings =
     [
@@ -39,7 +39,7 @@ internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider t
                 await options.JoinNetworks(plan.Owner, int.Parse(thread), plan.Space.Attachments, ct);
                 timeout.CancelAfter(StartTimeout);
                 // The shim waits for this byte, and exits if its input is closed without it.
-                await process.Input.WriteAsync(Go, either.Token);
+                await process.Input.WriteAsync(Confirmation, either.Token);
             }
             await process.Output.ReadToEndAsync(either.Token);
             return await errorText;

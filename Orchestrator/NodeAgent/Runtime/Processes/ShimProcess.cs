@@ -6,9 +6,9 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 internal static class ShimProcess
 {
     /// <summary>022 in octal: what programs expect; the daemon's own mask is stricter.</summary>
-    private const uint UsualFileMask = 0x12;
+    private const uint DefaultUmask = 0x12;
 
-    private static readonly int[] EndingSignals = [1, 2, 3, 15];
+    private static readonly int[] TerminationSignals = [1, 2, 3, 15];
 
     /// <summary>How long an unkillable process (stuck in the kernel) may delay writing the exit code.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
@@ -20,8 +20,8 @@ internal static class ShimProcess
     internal static void Detach()
     {
         _ = LibC.setsid();
-        _ = LibC.umask(UsualFileMask);
-        foreach (var signal in EndingSignals)
+        _ = LibC.umask(DefaultUmask);
+        foreach (var signal in TerminationSignals)
             LibC.signal(signal, LibC.SIG_IGN);
         _ = LibC.prctl(LibC.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
         Directory.SetCurrentDirectory("/");
@@ -37,11 +37,11 @@ internal static class ShimProcess
     /// <summary>Redirects stdin, stdout, stderr and .NET's duplicates of them to <c>/dev/null</c>.</summary>
     internal static void Silence()
     {
-        using var nothing = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        using var devNull = File.OpenHandle("/dev/null", FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
         string[] standard = [Target("0"), Target("1"), Target("2")];
         foreach (var entry in Directory.GetFiles("/proc/self/fd"))
             if (standard.Contains(Target(Path.GetFileName(entry))) && int.TryParse(Path.GetFileName(entry), out var fd))
-                _ = LibC.dup2((int)nothing.DangerousGetHandle(), fd);
+                _ = LibC.dup2((int)devNull.DangerousGetHandle(), fd);
 
         static string Target(string fd) => new FileInfo($"/proc/self/fd/{fd}").LinkTarget ?? "";
     }
@@ -61,7 +61,7 @@ internal static class ShimProcess
     }
 
     /// <summary>Kills the task's remaining processes. Orphans are reparented to the shim and killed too.</summary>
-    internal static void KillRest(int pid, TaskCgroup cgroup)
+    internal static void KillRemaining(int pid, TaskCgroup cgroup)
     {
         _ = LibC.kill(-pid, LibC.SIGKILL);
         cgroup.Kill();

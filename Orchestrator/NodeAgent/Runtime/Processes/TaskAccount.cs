@@ -8,19 +8,19 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 internal static class TaskAccount
 {
     /// <summary>The program, three options and <c>--</c>.</summary>
-    private const int SwitchWords = 5;
+    private const int SwitchArgCount = 5;
 
-    /// <returns>null: the daemon's own</returns>
+    /// <returns>null if the task runs as the daemon's user</returns>
     internal static HostAccount? Of(ProcessPlan plan) =>
         plan.Argv[..plan.PrefixLength] is [.., var user, var group, var groups, "--"]
         && user.StartsWith("--reuid=", StringComparison.Ordinal)
             ? new HostAccount(Numbers(user)[0], Numbers(group)[0]) { Groups = Numbers(groups) }
             : null;
 
-    /// <summary>The words before the task's program, for another user.</summary>
+    /// <summary>The wrapper arguments before the task's program, changed to switch to another user.</summary>
     internal static ImmutableArray<string> PrefixFor(ProcessPlan plan, HostAccount account) =>
     [
-        .. plan.Argv[..(plan.PrefixLength - (Of(plan) is null ? 0 : SwitchWords))],
+        .. plan.Argv[..(plan.PrefixLength - (Of(plan) is null ? 0 : SwitchArgCount))],
         .. ProcessPlanner.SwitchTo(account),
     ];
 

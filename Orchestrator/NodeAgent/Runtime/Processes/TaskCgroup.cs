@@ -187,7 +187,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     /// <summary>
-    /// Never this process. With cgroup v1, a thread that the runtime starts during <see cref="Inside"/> stays in the
+    /// Excludes this process. With cgroup v1, a thread that the runtime starts during <see cref="Inside"/> stays in the
     /// group, and the supervisor would kill itself before it has saved the exit code.
     /// </summary>
     private static IEnumerable<int> Pids(string group)

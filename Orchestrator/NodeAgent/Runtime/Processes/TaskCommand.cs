@@ -26,8 +26,8 @@ internal sealed class TaskCommand(ProcessPlan plan, int pid)
     {
         var program = ProgramPath.Find(command[0], ProcessPlanner.PathOf(plan.Env), plan.Directory) ?? command[0];
         var entry = plan.Space.IsHost ? [] : NamespaceEntry.Into(pid, mounts, plan.Directory);
-        ImmutableArray<string> words = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
-        var start = ChildProcess.Piped(words[0], words[1..]);
+        ImmutableArray<string> argv = [.. entry, .. plan.Argv.Take(plan.PrefixLength), program, .. command[1..]];
+        var start = ChildProcess.Piped(argv[0], argv[1..]);
         start.WorkingDirectory = plan.Space.IsHost ? plan.Directory : "/";
         start.Environment.Clear();
         foreach (var variable in plan.Env)

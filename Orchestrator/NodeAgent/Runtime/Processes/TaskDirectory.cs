@@ -59,8 +59,8 @@ internal sealed class TaskDirectory(string root, string taskId)
     }
 
     /// <summary>The directory of another task of the same daemon.</summary>
-    internal static TaskDirectory Beside(TaskDirectory one, string taskId) =>
-        new(System.IO.Path.GetDirectoryName(one.Path) ?? "/", taskId);
+    internal static TaskDirectory Beside(TaskDirectory sibling, string taskId) =>
+        new(System.IO.Path.GetDirectoryName(sibling.Path) ?? "/", taskId);
 
     internal static TaskDirectory At(string path) =>
         new(System.IO.Path.GetDirectoryName(path) ?? "/", System.IO.Path.GetFileName(path));

@@ -13,7 +13,7 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
 {
     internal const int LongestPiece = 64 << 10;
 
-    /// <summary>Time, stream, mark and line end, rounded up.</summary>
+    /// <summary>The timestamp, stream, F or P flag and newline, rounded up.</summary>
     private const int HeadBytes = 40;
 
     private readonly PartialLine _stdout = new();
@@ -113,9 +113,9 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         return note.Length;
     }
 
-    private SafeFileHandle Current(int need)
+    private SafeFileHandle Current(int bytes)
     {
-        if (_file is not null && (_length == 0 || _length + need <= plan.LogBytes))
+        if (_file is not null && (_length == 0 || _length + bytes <= plan.LogBytes))
             return _file;
         _file?.Dispose();
         _file = null;

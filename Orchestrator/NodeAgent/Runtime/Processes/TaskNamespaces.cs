@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// Starts a task's program in its own namespaces. Only a temporary shim thread enters them. The shim therefore keeps
 /// the host's mounts and network, and the task's network namespace ends with the task's processes.
 /// </summary>
-internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
+internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
 {
     private const int StackBytes = 256 << 10;
     private const int StandardOutput = 1;
@@ -43,9 +43,9 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
     /// </summary>
     internal void KeepFiles(int pid)
     {
-        if (plan.Kind == SpaceKind.Shared)
+        if (plan.Kind == SandboxKind.Shared)
             Owner()?.KeepFiles(pid);
-        if (plan.Kind is not (SpaceKind.Joined or SpaceKind.Alone))
+        if (plan.Kind is not (SandboxKind.Joined or SandboxKind.Alone))
             return;
         var mounted = ProcFiles.TryRead($"/proc/{pid}/mountinfo").Split('\n').Select(line => line.Split(' '))
             .Where(fields => fields.Length > 3).Select(fields => fields[3]).ToList();
@@ -112,16 +112,16 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
     {
         try
         {
-            if (plan.Kind == SpaceKind.Shared)
+            if (plan.Kind == SandboxKind.Shared)
                 return TryJoinOwner();
             IsolateMounts();
-            if (plan.Kind == SpaceKind.Host)
+            if (plan.Kind == SandboxKind.Host)
                 return true;
             Check(LibC.unshare(LibC.CLONE_NEWNET), "create a network namespace");
             ReplaceFiles();
             TaskCgroup.TryWrite("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0"); // the namespace is private
             BringUpLoopback();
-            return plan.Kind == SpaceKind.Alone || AwaitConfirmation();
+            return plan.Kind == SandboxKind.Alone || AwaitConfirmation();
         }
         catch (Exception e) when (e is Win32Exception or IOException or UnauthorizedAccessException)
         {
@@ -178,7 +178,7 @@ internal sealed class TaskNamespaces(SpacePlan plan, TaskDirectory directory)
     private bool TryJoinOwner()
     {
         var owner = RunRecord.Load(TaskDirectory.Beside(directory, plan.Owner).RunFile);
-        if (owner is not { TaskLives: true })
+        if (owner is not { IsTaskAlive: true })
         {
             WriteLine(StandardError, "the task whose network this task shares has just ended");
             return false;

@@ -13,7 +13,7 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
     /// <summary>A shim on a full disk exits only when its directory is removed.</summary>
     private static readonly TimeSpan ShimExitTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Signal, grace, SIGKILL; completes when the task has ended.</summary>
+    /// <summary>Sends the stop signal, then SIGKILL after the grace period. Completes when the task ends.</summary>
     internal async Task StopAsync(ProcessPlan plan, TimeSpan grace, CancellationToken ct)
     {
         if (!IsRunning(plan))
@@ -29,14 +29,14 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
     /// <summary>The shim writes its last file after the task has ended. A removal before that would leak it.</summary>
     internal Task WaitForShimAsync(ProcessPlan plan, CancellationToken ct) =>
         RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { } run
-            ? EndsWithinAsync(() => run.ShimLives, ShimExitTimeout, ct)
+            ? EndsWithinAsync(() => run.IsShimAlive, ShimExitTimeout, ct)
             : Task.CompletedTask;
 
     /// <summary>Kills the process group; the shim kills the rest. Without a shim, also kills the leftovers.</summary>
     internal void Kill(ProcessPlan plan)
     {
         Signal(plan, LibC.SIGKILL);
-        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { ShimLives: false })
+        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is { IsShimAlive: false })
             KillLeftovers(plan);
     }
 
@@ -58,7 +58,7 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
     private bool Signal(ProcessPlan plan, int signal)
     {
         // Checked right before: a pid that now belongs to another process must not get the signal.
-        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is not { TaskLives: true } run)
+        if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is not { IsTaskAlive: true } run)
             return true;
         if (LibC.kill(-run.Pid, signal) == 0 || Errno.Last == Errno.ESRCH)
             return true;

@@ -16,19 +16,19 @@ internal sealed class TaskSweep(ProcessObserver states, Func<ProcessPlan, Contai
         var now = new Dictionary<string, ContainerObservation>(StringComparer.Ordinal);
         foreach (var plan in states.All())
         {
-            var seen = observe(plan);
-            if (seen is { State: ContainerState.Running, Error.Length: > 0 })
+            var observed = observe(plan);
+            if (observed is { State: ContainerState.Running, Error.Length: > 0 })
             {
                 // Without a shim, the task's output and exit code are lost. It must not run beside its replacement.
                 TaskStopper.KillLeftovers(plan);
-                seen = observe(plan);
+                observed = observe(plan);
             }
-            else if (seen.State == ContainerState.Running)
+            else if (observed.State == ContainerState.Running)
             {
-                KeepFiles(plan, seen.Pid);
+                KeepFiles(plan, observed.Pid);
             }
 
-            now[seen.ContainerId] = seen;
+            now[observed.ContainerId] = observed;
         }
 
         var last = _last;

@@ -5,7 +5,7 @@ internal static class TaskUsage
 {
     private const long NanosecondsPerTick = 10_000_000;
 
-    /// <summary>Fields of a line of <c>/proc/pid/net/dev</c> behind the interface's name.</summary>
+    /// <summary>Fields of a line of <c>/proc/pid/net/dev</c> after the interface's name.</summary>
     private const int ReceivedField = 0;
     private const int SentField = 8;
 
@@ -32,9 +32,9 @@ internal static class TaskUsage
     /// <summary>The shim is a subreaper, so all of the task's processes descend from it.</summary>
     private static List<ProcEntry> Processes(RunRecord run)
     {
-        if (run.ShimLives)
+        if (run.IsShimAlive)
             return ProcFiles.Descendants(run.ShimPid);
-        return run.TaskLives ? [.. ProcFiles.All().Where(entry => entry.Session == run.Pid)] : [];
+        return run.IsTaskAlive ? [.. ProcFiles.All().Where(entry => entry.Session == run.Pid)] : [];
     }
 
     /// <summary>Resident minus shared memory: the second and third fields of <c>statm</c>, in pages.</summary>
@@ -49,7 +49,7 @@ internal static class TaskUsage
     /// <summary>Null on the host network, which has no per-process counters.</summary>
     private static ByteCounts? NetworkOf(int pid)
     {
-        if (SpaceOf($"{pid}") is not { } space || space == SpaceOf("self"))
+        if (NetnsOf($"{pid}") is not { } netns || netns == NetnsOf("self"))
             return null;
         var (received, sent) = (0L, 0L);
         foreach (var line in ProcFiles.TryRead($"/proc/{pid}/net/dev").Split('\n'))
@@ -63,7 +63,7 @@ internal static class TaskUsage
         return new ByteCounts(received, sent);
     }
 
-    private static string? SpaceOf(string process)
+    private static string? NetnsOf(string process)
     {
         try
         {
@@ -71,7 +71,7 @@ internal static class TaskUsage
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return null; // it has ended, or is another user's
+            return null; // the process has ended, or is another user's
         }
     }
 }

@@ -5,7 +5,7 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <summary>
 /// Rejects settings that a plain process cannot honour. Ignoring one, such as a read-only file system or dropped
 /// capabilities, would be unsafe. Only the hostname is ignored: nothing depends on it, and any service may set one.
-/// <see cref="MountPlanner"/> checks the mounts, and <see cref="SpacePlanner"/> the networks.
+/// <see cref="MountPlanner"/> checks the mounts, and <see cref="SandboxPlanner"/> the networks.
 /// </summary>
 internal static class Unsupported
 {
@@ -13,7 +13,7 @@ internal static class Unsupported
     private const string HostGateway = "host-gateway";
 
     /// <exception cref="RuntimeException">Rejected, naming the first setting that cannot be honoured</exception>
-    internal static void Check(ContainerSpec spec, SpacePlan space)
+    internal static void Check(ContainerSpec spec, SandboxPlan space)
     {
         Refuse(spec.Tty, "a terminal");
         Refuse(spec.OpenStdin, "standard input kept open");
@@ -28,7 +28,7 @@ internal static class Unsupported
             && dns.Options.IsEmpty), "DNS settings without networks");
     }
 
-    /// <inheritdoc cref="Check(ContainerSpec, SpacePlan)"/>
+    /// <inheritdoc cref="Check(ContainerSpec, SandboxPlan)"/>
     internal static void Check(TaskPrivileges privileges, SecurityProfiles? profiles)
     {
         Refuse(privileges.Privileged, "privileged mode");
@@ -42,9 +42,9 @@ internal static class Unsupported
     [DoesNotReturn]
     internal static void Reject(string message) => throw new RuntimeException(RuntimeFailure.Rejected, message);
 
-    private static void Refuse(bool requested, string what)
+    private static void Refuse(bool requested, string feature)
     {
         if (requested)
-            Reject($"the process runtime cannot give a task {what}; start Docker on this node for containers");
+            Reject($"the process runtime cannot give a task {feature}; start Docker on this node for containers");
     }
 }

@@ -8,7 +8,7 @@ namespace Orchestrator.NodeAgent.Runtime.TaskAccess;
 internal static class AccessSession
 {
     /// <summary>Completes when the client has closed the channel: closing first could discard unread output.</summary>
-    /// <param name="operation">returns the exit code; cancelled when the client leaves</param>
+    /// <param name="operation">returns the exit code; cancelled when the client disconnects</param>
     public static async Task ServeAsync(
         Stream input, Stream output, Func<TaskChannel, CancellationToken, Task<int>> operation, CancellationToken ct)
     {
@@ -19,7 +19,7 @@ internal static class AccessSession
         }
         catch (OperationCanceledException) when (channel.Ended.IsCancellationRequested || ct.IsCancellationRequested)
         {
-            // Nobody is left to read the result.
+            // The client has disconnected, or the session was cancelled.
         }
         await channel.Completion;
         ct.ThrowIfCancellationRequested();

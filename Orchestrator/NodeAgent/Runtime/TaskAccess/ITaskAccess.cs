@@ -6,7 +6,7 @@ namespace Orchestrator.NodeAgent.Runtime.TaskAccess;
 /// </summary>
 internal interface ITaskAccess
 {
-    /// <summary>Ends the command if the client leaves first.</summary>
+    /// <summary>Ends the command if the client disconnects first.</summary>
     Task ExecAsync(string containerId, ExecStreamRequest request, Stream client, CancellationToken ct);
 
     Task CopyAsync(string containerId, CopyStreamRequest request, Stream client, CancellationToken ct);

@@ -16,7 +16,7 @@ internal static class TaskPorts
     /// <summary>Reached only when the listener's backlog is full or a firewall drops the packets.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
-    /// <param name="pid">of a process in the namespace</param>
+    /// <param name="pid">a process in the network namespace</param>
     public static async Task<int> ForwardAsync(
         int pid, int port, TaskChannel channel, TimeProvider time, CancellationToken ct)
     {

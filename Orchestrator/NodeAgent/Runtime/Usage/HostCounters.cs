@@ -1,6 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Usage;
 
-/// <param name="AvailableBytes">what programs can allocate without swapping</param>
+/// <param name="AvailableBytes">the memory that programs can allocate without swapping</param>
 internal sealed record HostReading(long CpuNanoseconds, long TotalBytes, long AvailableBytes, ByteCounts Network);
 
 /// <summary>Reads the counters of the whole host. Not thread-safe.</summary>

@@ -71,9 +71,9 @@ internal sealed class KernelFiles(string root = "")
     /// <returns>null unless the column exists and is a number without a sign</returns>
     public static long? Column(ReadOnlySpan<char> line, int column)
     {
-        foreach (var word in line.SplitAny(" \t\n"))
-            if (!line[word].IsEmpty && column-- == 0)
-                return long.TryParse(line[word], NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+        foreach (var range in line.SplitAny(" \t\n"))
+            if (!line[range].IsEmpty && column-- == 0)
+                return long.TryParse(line[range], NumberStyles.None, CultureInfo.InvariantCulture, out var number)
                     ? number
                     : null;
         return null;

@@ -14,8 +14,8 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     /// <summary>Fits in one chunk of a <see cref="NodeStream"/>.</summary>
     private const int BatchBytes = 4 * VolumeTransferFrame.MaxDataBytes;
 
-    /// <summary>Longer than any limit of the manager, which normally ends a stalled transfer.</summary>
-    private static readonly TimeSpan StallLimit = TimeSpan.FromHours(2);
+    /// <summary>Longer than any timeout of the manager, which normally ends a stalled transfer.</summary>
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromHours(2);
 
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(500);
 
@@ -143,7 +143,7 @@ internal sealed class TransferChannel(Stream stream, TimeProvider clock, Cancell
     {
         if (!task.IsCompleted)
         {
-            task = task.WaitAsync(StallLimit, clock, ct);
+            task = task.WaitAsync(StallTimeout, clock, ct);
             // A task's own wait spins and yields first, which costs whole time slices on a busy host.
             using var ended = new ManualResetEventSlim(initialState: false, spinCount: 0);
             task.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(ended.Set);

@@ -9,13 +9,13 @@ internal sealed class VolumeReceiver(
 {
     private const int SpaceCheckBytes = 4 << 20;
 
-    /// <summary>What a file or directory takes beyond its data, on average.</summary>
+    /// <summary>The average disk overhead of a file or directory.</summary>
     private const int BytesPerFile = 2048;
 
     private static readonly VolumeTransferFrame Done = new() { Kind = VolumeFrameKind.Done };
 
     private string[] _directories = [];
-    private long _unchecked;
+    private long _bytesSinceCheck;
 
     public void Run()
     {
@@ -23,7 +23,7 @@ internal sealed class VolumeReceiver(
         if (channel.Receive() is not { Kind: VolumeFrameKind.Start } start)
             throw new InvalidDataException("the transfer did not begin with its start command");
         _directories = channel.Wait(host.PrepareAsync(request, ct));
-        // Opened once: a later volume of the same name is out of this attempt's reach.
+        // Opened once, so that this attempt cannot write to a later volume of the same name.
         var (roots, readable) = (new List<SafeFileHandle>(), new List<SafeFileHandle>());
         try
         {
@@ -62,23 +62,23 @@ internal sealed class VolumeReceiver(
     private void Report(int bytes)
     {
         channel.ReportProgress(0);
-        if ((_unchecked += Math.Max(bytes, BytesPerFile)) < SpaceCheckBytes)
+        if ((_bytesSinceCheck += Math.Max(bytes, BytesPerFile)) < SpaceCheckBytes)
             return;
-        _unchecked = 0;
+        _bytesSinceCheck = 0;
         RequireSpace(0, 0);
     }
 
     /// <summary>A move must not fill the disk under the node's other tasks.</summary>
     private void RequireSpace(long bytes, long files)
     {
-        if (DiskSpace.Of(_directories[0]) is not { } space)
+        if (DiskSpace.Of(_directories[0]) is not { } disk)
             return;
-        var reserve = host.Reserve(space.TotalBytes);
-        if (space.FreeBytes - reserve < bytes)
-            throw new IOException($"not enough disk space: {Amounts.OfBytes(space.FreeBytes)} is free, "
+        var reserve = host.Reserve(disk.TotalBytes);
+        if (disk.FreeBytes - reserve < bytes)
+            throw new IOException($"not enough disk space: {Amounts.OfBytes(disk.FreeBytes)} is free, "
                 + (bytes > 0 ? $"the data needs {Amounts.OfBytes(bytes)}, " : "")
                 + $"and {Amounts.OfBytes(reserve)} must stay free");
-        if (space.TotalInodes > 0 && space.FreeInodes < files)
-            throw new IOException($"not enough inodes: {space.FreeInodes} are free, and the data needs {files}");
+        if (disk.TotalInodes > 0 && disk.FreeInodes < files)
+            throw new IOException($"not enough inodes: {disk.FreeInodes} are free, and the data needs {files}");
     }
 }

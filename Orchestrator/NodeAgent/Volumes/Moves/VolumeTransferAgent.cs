@@ -10,7 +10,7 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
 {
     private const int MaxErrorLength = 600;
 
-    private readonly Dictionary<string, ReceiverTurn> _receivers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ActiveReceiver> _receivers = new(StringComparer.Ordinal);
 
     public static VolumeTransferAgent Of(AgentContext agent) => new(agent.Runtime is IVolumeRuntime runtime
         ? new(runtime, agent.Clock, agent.Options.DataDirectory) { Reserve = agent.Options.MinFreeDisk.BytesOf }
@@ -23,30 +23,30 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
     /// <summary>The previous receiver has ended before this one responds, so it cannot write later.</summary>
     private async Task ReceiveAsync(VolumeTransferStreamRequest request, NodeStream stream, CancellationToken ct)
     {
-        var turn = new ReceiverTurn();
-        ReceiverTurn? previous;
+        var current = new ActiveReceiver();
+        ActiveReceiver? previous;
         lock (_receivers)
         {
             _receivers.TryGetValue(request.Move, out previous);
-            _receivers[request.Move] = turn;
+            _receivers[request.Move] = current;
         }
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct);
+        using var scope = CancellationTokenSource.CreateLinkedTokenSource(ct);
         try
         {
             previous?.Superseded.TrySetResult();
             await (previous?.Ended.Task ?? Task.CompletedTask);
             var work = RunAsync(
-                stream, channel => new VolumeReceiver(host!, request, channel, life.Token).Run(), life.Token);
-            if (await Task.WhenAny(work, turn.Superseded.Task) != work)
-                await life.CancelAsync();
+                stream, channel => new VolumeReceiver(host!, request, channel, scope.Token).Run(), scope.Token);
+            if (await Task.WhenAny(work, current.Superseded.Task) != work)
+                await scope.CancelAsync();
             await work;
         }
         finally
         {
             lock (_receivers)
-                if (_receivers.GetValueOrDefault(request.Move) == turn)
+                if (_receivers.GetValueOrDefault(request.Move) == current)
                     _receivers.Remove(request.Move);
-            turn.Ended.SetResult();
+            current.Ended.SetResult();
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
         }
     }
 
-    private sealed class ReceiverTurn
+    private sealed class ActiveReceiver
     {
         public TaskCompletionSource Superseded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

@@ -10,7 +10,7 @@ namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 /// end the pass</param>
 internal sealed class TreeReceiver(SafeFileHandle root, BinaryReader input, Action<int> progress)
 {
-    /// <summary>The disk works during the transfer, in steps of this size within a large file.</summary>
+    /// <summary>Write-back of a large file starts after each such amount, so that it overlaps the transfer.</summary>
     private const int WriteBackBytes = 8 << 20;
 
     private readonly byte[] _buffer = new byte[TreeWire.BlockBytes];

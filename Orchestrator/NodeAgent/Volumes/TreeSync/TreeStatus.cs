@@ -34,7 +34,7 @@ internal readonly record struct TreeStatus
     /// <summary>The device that holds the file.</summary>
     public ulong FileSystem { get; init; }
 
-    /// <summary>The device that the file stands for, as <c>dev_t</c>.</summary>
+    /// <summary>For a device file, its device number as <c>dev_t</c>.</summary>
     public ulong Device { get; init; }
 
     public uint Type => Mode & TypeMask;

@@ -1,30 +1,32 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <param name="Record">to store in the old service</param>
+/// <param name="Record">the cutover state to store in the Swarm service</param>
 /// <param name="DataHosts">empty for a service without data on a host</param>
 internal sealed record ServiceMove(
     OldService Old, ServiceSpecDto Spec, CutoverRecord Record, IReadOnlyList<string> DataHosts);
 
-/// <summary>The cutover of stacks that move together. Planning it again after an interruption gives the rest.
+/// <summary>
+/// Plans the cutover of units (stacks, or services outside a stack) that move together. After an interruption, a new
+/// plan contains the remaining steps.
 /// </summary>
 internal sealed class CutoverPlan
 {
-    private readonly ImportScene _scene;
+    private readonly ImportState _state;
 
-    private CutoverPlan(ImportScene scene, List<string> units, ImmutableArray<UnitLink> links)
+    private CutoverPlan(ImportState state, List<string> units, ImmutableArray<UnitLink> links)
     {
-        (_scene, Units) = (scene, units);
-        var all = scene.ServicesOf(units);
-        var services = all.Where(service => !scene.Old.IsJob(service)).ToList();
-        var data = new DataPlanner(scene, services);
+        (_state, Units) = (state, units);
+        var all = state.ServicesOf(units);
+        var services = all.Where(service => !state.Old.IsJob(service)).ToList();
+        var data = new DataPlanner(state, services);
         Bindings = data.Bindings;
-        Findings.AddRange(scene.OtherClusters(services));
+        Findings.AddRange(state.OtherClusters(services));
         foreach (var job in all.Except(services))
             AddJob(job);
         foreach (var service in services)
             Add(service, data);
         Findings.AddRange(data.Findings);
-        Findings.AddRange(OldLeftovers(scene.Old, scene.New.Engines).Where(leftover => leftover.IsStuck)
+        Findings.AddRange(OldLeftovers(state.Old, state.New.Engines).Where(leftover => leftover.IsStuck)
             .Select(leftover => ImportFinding.Blocker(Title, leftover.Text)));
         AddLinks(links);
         AddAttachedContainers(services);
@@ -46,45 +48,45 @@ internal sealed class CutoverPlan
         .All(unit => unit.Any(move => move.Old.Record is { Phase: not CutoverPhase.Returning }));
 
     /// <summary>One plan for each group of linked stacks that has not moved yet.</summary>
-    public static IReadOnlyList<CutoverPlan> For(ImportScene scene, IEnumerable<string> units)
+    public static IReadOnlyList<CutoverPlan> For(ImportState state, IEnumerable<string> units)
     {
-        var links = UnitLinks.Of(scene);
+        var links = UnitLinks.Of(state);
         return
         [
-            .. UnitLinks.Groups(units.Where(unit => !scene.IsMoved(unit)), links)
-                .Select(group => new CutoverPlan(scene, group, links)),
+            .. UnitLinks.Groups(units.Where(unit => !state.IsMoved(unit)), links)
+                .Select(group => new CutoverPlan(state, group, links)),
         ];
     }
 
     /// <summary>Findings that concern no particular stack.</summary>
-    public static IEnumerable<ImportFinding> General(ImportScene scene)
+    public static IEnumerable<ImportFinding> General(ImportState state)
     {
         // swarmnet also uses the port after its own.
-        var port = scene.New.Swarm.DataPathPort;
-        if (scene.SharesHosts && (scene.Old.DataPort == port || scene.Old.DataPort == port + 1))
-            yield return ImportFinding.Blocker("overlay traffic", $"both systems use UDP port {scene.Old.DataPort}: "
+        var port = state.New.Swarm.DataPathPort;
+        if (state.SharesHosts && (state.Old.DataPort == port || state.Old.DataPort == port + 1))
+            yield return ImportFinding.Blocker("overlay traffic", $"both systems use UDP port {state.Old.DataPort}: "
                 + "create the swarmnet cluster with another one, such as swarmnet init --data-path-port 4799");
-        foreach (var name in scene.Old.PluginServices)
+        foreach (var name in state.Old.PluginServices)
             yield return new($"service {name}", "plugin services are not supported, so it stays in Swarm");
-        foreach (var name in scene.Old.SecretReaders)
+        foreach (var name in state.Old.SecretReaders)
             yield return new($"service {name}", "an interrupted import left it behind; the next change removes it");
-        if (scene.Old.Services.Count > 0)
+        if (state.Old.Services.Count > 0)
             yield return new("registry credentials", "Swarm does not return them: for private images, run swarmnet "
                 + "login and cut over with --with-registry-auth");
     }
 
-    /// <summary>What may be left of the old tasks, given newer nodes, tasks and containers.</summary>
+    /// <summary>The Swarm tasks that may still be running, according to newer nodes, tasks and containers.</summary>
     public IEnumerable<Leftover> OldLeftovers(OldSwarm old, HostContainers engines)
     {
         var ids = Services.Select(move => move.Old.Id).ToHashSet();
         var pending = Services.FindAll(move => !move.Old.IsHandedOver);
-        return new Leftovers(old.Nodes, engines, _scene.HostOf, _scene.AssumedDown.Contains).Of(
+        return new Leftovers(old.Nodes, engines, _state.HostOf, _state.AssumedDown.Contains).Of(
             pending.SelectMany(move => old.TasksOf(move.Old)), container => ids.Contains(container.ServiceId),
             pending.SelectMany(move => move.DataHosts)).Distinct();
     }
 
     private void AddJob(OldService job) => Findings.Add(
-        _scene.Old.TasksOf(job).Any(task => task is { DesiredState: "complete" or "running" or "ready" }
+        _state.Old.TasksOf(job).Any(task => task is { DesiredState: "complete" or "running" or "ready" }
             && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected" or "orphaned"))
             ? ImportFinding.Blocker($"service {job.Name}", "the job is running: wait until it has finished")
             : ImportFinding.Warning(ImportRisks.Job, $"service {job.Name}", "the job has finished and is not "
@@ -93,20 +95,20 @@ internal sealed class CutoverPlan
     private void Add(OldService service, DataPlanner data)
     {
         var subject = $"service {service.Name}";
-        if (!service.IsHandedOver && _scene.New.Service(service.Name) is not null)
+        if (!service.IsHandedOver && _state.New.Service(service.Name) is not null)
             Findings.Add(ImportFinding.InBothSystems(service));
-        if (service is { Record: null, Current.UpdateStatus.State: { } state }
-            && !state.EndsWith("completed", StringComparison.Ordinal))
+        if (service is { Record: null, Current.UpdateStatus.State: { } updateState }
+            && !updateState.EndsWith("completed", StringComparison.Ordinal))
             Findings.Add(ImportFinding.Warning(ImportRisks.Update, subject,
-                $"its last update has not completed ({state}), and all new tasks get the current spec"));
-        var record = service.Record ?? CutoverRecord.Begin(service.Original, _scene.New.Swarm.Id) with
+                $"its last update has not completed ({updateState}), and all new tasks get the current spec"));
+        var record = service.Record ?? CutoverRecord.Begin(service.Original, _state.New.Swarm.Id) with
         {
-            Running = _scene.Old.RunningOf(service).Count,
+            Running = _state.Old.RunningOf(service).Count,
         };
         if (!record.IsHandedOver)
-            record = record with { Phase = CutoverPhase.Stopping, Places = data.PlacesOf(service), Removed = [] };
+            record = record with { Phase = CutoverPhase.Stopping, Places = data.SlotNodesOf(service), Removed = [] };
         Services.Add(new(
-            service, new SpecTranslation(_scene, service, Findings).Translate(data), record, data.HostsOf(service)));
+            service, new SpecTranslation(_state, service, Findings).Translate(data), record, data.HostsOf(service)));
     }
 
     private void AddLinks(ImmutableArray<UnitLink> links)
@@ -114,16 +116,16 @@ internal sealed class CutoverPlan
         foreach (var reason in links.Where(link => Units.Contains(link.First) && Units.Contains(link.Second))
             .GroupBy(link => link.Text))
             Findings.Add(new(
-                ImportScene.Join(reason.SelectMany(link => new[] { link.First, link.Second })),
+                ImportState.Join(reason.SelectMany(link => new[] { link.First, link.Second })),
                 $"cut over together, because {reason.Key}"));
         var leaving =
             from link in links
             let other = link.Leaving(Units)
-            where other is not null && !_scene.IsMoved(other)
+            where other is not null && !_state.IsMoved(other)
             group other by (link.Risk, link.Text);
         foreach (var others in leaving)
         {
-            var text = $"{ImportScene.Join(others)} would stay in Swarm, but {others.Key.Text}: cut them over together";
+            var text = $"{ImportState.Join(others)} would stay in Swarm, but {others.Key.Text}: cut them over together";
             Findings.Add(others.Key.Risk is { } risk
                 ? ImportFinding.Warning(risk, Title, text)
                 : ImportFinding.Blocker(Title, text));
@@ -132,17 +134,17 @@ internal sealed class CutoverPlan
 
     private void AddAttachedContainers(List<OldService> services)
     {
-        var networks = services.SelectMany(one => one.Networks).Select(one => _scene.Old.Network(one.Target)?.Id);
+        var networks = services.SelectMany(item => item.Networks).Select(item => _state.Old.Network(item.Target)?.Id);
         Findings.AddRange(
-            from task in _scene.Old.Attachments
+            from task in _state.Old.Attachments
             where task.DesiredState == "running"
             from attachment in task.NetworksAttachments ?? []
             where networks.Contains(attachment.Network.Id)
             let id = task.Spec.NetworkAttachmentSpec is { } spec && spec.TryGetProperty("ContainerID", out var value)
                 ? value.ToString() : task.Id
-            let name = _scene.New.Engines.Containers.FirstOrDefault(one => one.Id == id)?.Name
+            let name = _state.New.Engines.Containers.FirstOrDefault(item => item.Id == id)?.Name
             select ImportFinding.Warning(ImportRisks.AttachedContainer, $"network {attachment.Network.Spec.Name}",
-                $"container {name ?? ShownWords.Id(id, inFull: false)} on {_scene.Old.NodeName(task.NodeId ?? "")} "
+                $"container {name ?? TextFormat.Id(id, inFull: false)} on {_state.Old.NodeName(task.NodeId ?? "")} "
                 + "stays on Swarm's network, and can no longer reach the services"));
     }
 }

@@ -29,8 +29,8 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     public const string Label = "com.swarmnet.import";
 
     /// <summary>
-    /// No node meets it. Unlike scaling to zero, it also stops global services, and keeps the stopped containers with
-    /// their logs and anonymous volumes.
+    /// A constraint that no node meets, and so stops ("holds") the service. Unlike scaling to zero, it also stops
+    /// global services, and keeps the stopped containers with their logs and anonymous volumes.
     /// </summary>
     public const string Hold = "node.id==swarmnet-import";
 
@@ -49,7 +49,7 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
     /// <summary>Ids of the swarmnet services that a rollback removes, to find their tasks afterwards.</summary>
     public ImmutableArray<string> Removed { get; init; } = [];
 
-    /// <summary>swarmnet's volume bindings tell where the data is, and Swarm's containers have ended.</summary>
+    /// <summary>Swarm's containers have ended, and swarmnet's volume bindings record where the data is.</summary>
     public bool IsHandedOver => Phase is CutoverPhase.Switching or CutoverPhase.Moved;
 
     public static CutoverRecord Begin(JsonObject original, string cluster) => new(
@@ -112,14 +112,14 @@ internal sealed record CutoverRecord(CutoverPhase Phase, string Cluster, JsonObj
 
     /// <summary>The original spec with this record and more constraints, which apply to all tasks at once.</summary>
     /// <param name="replicas">null for the original number</param>
-    /// <param name="perNode">the most replicas on one node; null for the original limit</param>
+    /// <param name="perNode">the maximum number of replicas per node; null for the original limit</param>
     public JsonObject Constrain(
         JsonObject spec, IEnumerable<string> constraints, int? replicas = null, int? perNode = null)
     {
         var changed = Store(Restore(spec));
         var placement = changed["TaskTemplate"]!["Placement"]!;
         placement["Constraints"] = List(
-            (placement["Constraints"]?.AsArray() ?? []).Select(one => (string)one!).Concat(constraints));
+            (placement["Constraints"]?.AsArray() ?? []).Select(x => (string)x!).Concat(constraints));
         if (perNode is not null)
             placement["MaxReplicas"] = perNode;
         changed["UpdateConfig"] = new JsonObject

@@ -9,10 +9,10 @@ internal sealed record VolumeBinding(string Name, string NodeId, string Host);
 /// </summary>
 internal sealed class DataPlanner
 {
-    private readonly ImportScene _state;
+    private readonly ImportState _state;
     private readonly Dictionary<OldService, string[]> _slotNodes = [];
 
-    public DataPlanner(ImportScene state, IReadOnlyList<OldService> services)
+    public DataPlanner(ImportState state, IReadOnlyList<OldService> services)
     {
         _state = state;
         foreach (var service in services)
@@ -38,7 +38,7 @@ internal sealed class DataPlanner
     private NewCluster New => _state.New;
 
     /// <inheritdoc cref="CutoverRecord.Places"/>
-    public ImmutableArray<string> PlacesOf(OldService service) => [.. _slotNodes[service]];
+    public ImmutableArray<string> SlotNodesOf(OldService service) => [.. _slotNodes[service]];
 
     public IReadOnlyList<string> HostsOf(OldService service) =>
         [.. _slotNodes[service].Select(_state.HostOf).OfType<string>().Distinct().Order(StringComparer.Ordinal)];
@@ -88,7 +88,7 @@ internal sealed class DataPlanner
         if (nodes is [var only])
             Bind(name, only, replicated);
         else if (nodes.Count > 1 && replicated.Exists(use => use.Service.Replicas is not > 1))
-            Block(subject, $"{ImportScene.Join(replicated.Select(use => use.Service.Name))} use different copies, on "
+            Block(subject, $"{ImportState.Join(replicated.Select(use => use.Service.Name))} use different copies, on "
                 + $"{Names(nodes)}, but swarmnet keeps one copy of such a volume: give each copy its own name");
         if (nodes.Count > 1 || uses.Count > replicated.Count)
             KeepCopies(name, nodes);
@@ -117,7 +117,7 @@ internal sealed class DataPlanner
             return nodes;
         if (New.HostsWith(name).Where(host => host != _state.HostOf(used)).ToList() is [_, ..] others)
             Block(subject, $"{idle.Service.Name}.{idle.Slot} has no running task, and its data may be the copy on "
-                + $"{ImportScene.Join(others)}: start it first, or let it share the copy in use with --volume "
+                + $"{ImportState.Join(others)}: start it first, or let it share the copy in use with --volume "
                 + $"{name}={Old.NodeName(used)}");
         return nodes;
     }
@@ -169,7 +169,7 @@ internal sealed class DataPlanner
                 Block(subject, $"swarmnet already uses it on {copy.Node}, for {string.Join(", ", copy.UsedBy)}");
         if (New.HostsWith(name).Where(other => other != host).ToList() is [_, ..] others)
             Findings.Add(new(subject, $"the data on {host} is used, and the other copies, on "
-                + $"{ImportScene.Join(others)}, are left alone"));
+                + $"{ImportState.Join(others)}, are left alone"));
         Bindings.Add(new(name, target.Id, host));
     }
 
@@ -226,7 +226,7 @@ internal sealed class DataPlanner
 
     private string NodeOf(VolumeUse use) => _slotNodes[use.Service][use.Slot - 1];
 
-    private string Names(IEnumerable<string> nodes) => ImportScene.Join(nodes.Select(Old.NodeName));
+    private string Names(IEnumerable<string> nodes) => ImportState.Join(nodes.Select(Old.NodeName));
 
     private void Block(string subject, string text) => Findings.Add(ImportFinding.Blocker(subject, text));
 

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>Something that is not carried over as it is.</summary>
+/// <summary>A note, warning or blocker about something that cannot be imported unchanged.</summary>
 /// <param name="Subject">as in <c>service web</c></param>
 internal sealed record ImportFinding(string Subject, string Text)
 {
@@ -14,7 +14,7 @@ internal sealed record ImportFinding(string Subject, string Text)
 
     public static ImportFinding Warning(string risk, string subject, string text) => new(subject, text) { Risk = risk };
 
-    /// <summary>As after a <c>docker stack deploy</c>, which removes the record of a cutover.</summary>
+    /// <summary>Occurs after a <c>docker stack deploy</c>, which removes the record of a cutover.</summary>
     public static ImportFinding InBothSystems(OldService service) => Blocker(
         $"service {service.Name}",
         "swarmnet has a service of that name too, and both may be running: remove the one that you do not want");

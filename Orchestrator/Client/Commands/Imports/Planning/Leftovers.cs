@@ -1,25 +1,25 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>A reason to believe that a task may still write.</summary>
-/// <param name="IsStuck">its node is lost, so waiting does not help</param>
+/// <summary>Evidence that a task may still be running and writing data.</summary>
+/// <param name="IsStuck">its node is down or unreachable, so waiting does not help</param>
 internal sealed record Leftover(string Text, bool IsStuck);
 
 /// <summary>Decides whether the tasks of stopped services have ended, in either system.</summary>
-/// <param name="nodes">of the system that owns the tasks</param>
-/// <param name="hostOf">the swarmnet host name for the id of one of these nodes</param>
+/// <param name="nodes">the nodes of the system that owns the tasks</param>
+/// <param name="hostOf">the swarmnet host name for a node id</param>
 internal sealed class Leftovers(
-    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf, Func<string, bool> isOff)
+    IReadOnlyList<NodeDto> nodes, HostContainers engines, Func<string, string?> hostOf, Func<string, bool> isStopped)
 {
     /// <param name="dataHosts">swarmnet host names whose engines must confirm that no container is left</param>
     public IEnumerable<Leftover> Of(
-        IEnumerable<TaskDto> tasks, Func<HostContainer, bool> isOurs, IEnumerable<string> dataHosts)
+        IEnumerable<TaskDto> tasks, Func<HostContainer, bool> matches, IEnumerable<string> dataHosts)
     {
-        foreach (var container in engines.Containers.Where(isOurs))
-            yield return IsLost(container.NodeId)
+        foreach (var container in engines.Containers.Where(matches))
+            yield return IsDown(container.NodeId)
                 ? new($"container {container.Name} runs on {container.Host}, which its managers cannot reach: stop it "
                     + "there with docker stop", IsStuck: true)
                 : new($"container {container.Name} is still running on {container.Host}", IsStuck: false);
-        foreach (var host in dataHosts.Distinct().Where(host => !engines.Reached.Contains(host) && !isOff(host)))
+        foreach (var host in dataHosts.Distinct().Where(host => !engines.Reached.Contains(host) && !isStopped(host)))
             yield return Unconfirmed(host);
         foreach (var task in tasks.Where(task => !CutoverRecord.IsHeld(task)
             && task.Status.State is not ("complete" or "shutdown" or "failed" or "rejected")))
@@ -28,9 +28,9 @@ internal sealed class Leftovers(
                 if (task.DesiredState is not ("shutdown" or "remove"))
                     yield return new($"task {task.Id} may still be scheduled", IsStuck: false);
             }
-            else if (!IsLost(node))
+            else if (!IsDown(node))
                 yield return new($"task {task.Id} on {NameOf(node)} has not ended", IsStuck: false);
-            else if (!isOff(node) && !isOff(NameOf(node)) && !IsGone(task, node))
+            else if (!isStopped(node) && !isStopped(NameOf(node)) && !IsGone(task, node))
                 yield return Unconfirmed(NameOf(node));
     }
 
@@ -38,11 +38,11 @@ internal sealed class Leftovers(
         $"node {node} is unreachable and may still run a task: bring it back, or power it off and add "
             + $"--assume-down {node}", IsStuck: true);
 
-    /// <summary>The engine's list counts only for a task that had started: an earlier one may start later.</summary>
+    /// <summary>The engine's list proves the end only of a started task; any other might still start.</summary>
     private bool IsGone(TaskDto task, string node) => task.Status.State is "running" or "orphaned"
         && hostOf(node) is { } host && engines.Reached.Contains(host);
 
-    private bool IsLost(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };
+    private bool IsDown(string id) => nodes.FirstOrDefault(node => node.Id == id) is null or { Status.State: "down" };
 
     private string NameOf(string id) =>
         nodes.FirstOrDefault(node => node.Id == id) is { } node ? NameSearch.NameOf(node) : id;

@@ -1,6 +1,6 @@
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>What the swarmnet cluster and the engines of its nodes report.</summary>
+/// <summary>The state of the swarmnet cluster and of its nodes' Docker engines.</summary>
 internal sealed record NewCluster
 {
     public SwarmDto Swarm { get; init; } = new();
@@ -31,10 +31,10 @@ internal sealed record NewCluster
         service => string.Equals(service.Spec.Name, name, StringComparison.OrdinalIgnoreCase));
 
     public IReadOnlyList<VolumeCopyDto> CopiesOf(string volume) =>
-        Volumes.FirstOrDefault(one => one.Name == volume)?.Copies ?? [];
+        Volumes.FirstOrDefault(item => item.Name == volume)?.Copies ?? [];
 
     public IEnumerable<string> HostsWith(string volume) =>
-        EngineVolumes.Where(one => one.Name == volume).Select(one => one.Host);
+        EngineVolumes.Where(item => item.Name == volume).Select(item => item.Host);
 
     public static bool IsActive(VolumeCopyDto copy) =>
         copy.State is VolumeCopyDto.InUse or VolumeCopyDto.Unused or VolumeCopyDto.Missing;

@@ -8,25 +8,25 @@ internal sealed record NodeLabelStep(NodeDto Node, IReadOnlyDictionary<string, s
 /// <summary>The node labels, networks, configs and secrets that swarmnet lacks. Creating them stops nothing.</summary>
 internal sealed class ObjectPlan
 {
-    /// <summary>On a Swarm node that a rollback has paused.</summary>
+    /// <summary>Marks a Swarm node that a rollback has paused.</summary>
     public const string PausedLabel = "com.swarmnet.import.paused";
 
-    /// <summary>Swarm's allocator adds it.</summary>
+    /// <summary>Added by Swarm's allocator, and therefore not copied.</summary>
     private const string NetworkIdOption = "com.docker.network.driver.overlay.vxlanid_list";
 
-    private readonly ImportScene _scene;
+    private readonly ImportState _state;
     private readonly HashSet<string> _usedSecrets;
 
-    /// <param name="units">null for everything, including objects that no service uses</param>
-    public ObjectPlan(ImportScene scene, IReadOnlyList<string>? units)
+    /// <param name="units">stacks and services outside stacks; null for all, including unused objects</param>
+    public ObjectPlan(ImportState state, IReadOnlyList<string>? units)
     {
-        _scene = scene;
-        var old = scene.Old;
-        var services = scene.ServicesOf((units ?? scene.Units).Where(unit => !scene.IsMoved(unit)).ToList());
-        var networks = services.SelectMany(one => one.Networks).Select(one => old.Network(one.Target)?.Name).ToList();
-        var configs = services.SelectMany(one => one.Spec.ConfigNames()).ToList();
-        var secrets = services.SelectMany(one => one.Spec.SecretNames()).ToList();
-        _usedSecrets = [.. services.Where(one => !old.IsJob(one)).SelectMany(one => one.Spec.SecretNames())];
+        _state = state;
+        var old = state.Old;
+        var services = state.ServicesOf((units ?? state.Units).Where(unit => !state.IsMoved(unit)).ToList());
+        var networks = services.SelectMany(x => x.Networks).Select(x => old.Network(x.Target)?.Name).ToList();
+        var configs = services.SelectMany(x => x.Spec.ConfigNames()).ToList();
+        var secrets = services.SelectMany(x => x.Spec.SecretNames()).ToList();
+        _usedSecrets = [.. services.Where(x => !old.IsJob(x)).SelectMany(x => x.Spec.SecretNames())];
 
         foreach (var node in old.Nodes.OrderBy(NameSearch.NameOf, StringComparer.Ordinal))
             Add(node);
@@ -42,7 +42,7 @@ internal sealed class ObjectPlan
         Networks = [.. Networks.OrderBy(network => network.Ipam is null)];
 
         bool IsWanted(bool isUsed, IReadOnlyDictionary<string, string>? labels) => isUsed
-            || (StackNames.Of(labels) is { } stack ? units?.Contains(stack) != false && !scene.IsMoved(stack)
+            || (StackNames.Of(labels) is { } stack ? units?.Contains(stack) != false && !state.IsMoved(stack)
                 : units is null);
 
         IEnumerable<TaskFileDto> Wanted(IEnumerable<TaskFileDto> files, List<string> used) => files
@@ -72,32 +72,32 @@ internal sealed class ObjectPlan
         var subject = $"node {NameSearch.NameOf(node)}";
         var labels = (node.Spec.Labels ?? ImmutableDictionary<string, string>.Empty).ToDictionary();
         var isPausedByUs = labels.Remove(PausedLabel);
-        if (_scene.NewNode(node.Id) is not { } same)
+        if (_state.NewNode(node.Id) is not { } found)
         {
             Findings.Add(new(subject, "it is not a swarmnet node" + (labels.Count == 0 ? ""
-                : $", so its labels are not copied: {ShownWords.Labels(labels)}")));
+                : $", so its labels are not copied: {TextFormat.Labels(labels)}")));
             return;
         }
-        if (_scene.OldNode(same.Description.Hostname!) != node)
+        if (_state.OldNode(found.Description.Hostname!) != node)
             return; // an earlier membership of the same host
-        if (node.Spec.Availability != same.Spec.Availability && !isPausedByUs)
+        if (node.Spec.Availability != found.Spec.Availability && !isPausedByUs)
             Findings.Add(new(subject, $"its availability is {node.Spec.Availability} in Swarm, and stays "
-                + $"{same.Spec.Availability} in swarmnet"));
-        if (node.Spec.Role != same.Spec.Role)
-            Findings.Add(new(subject, $"it is a {node.Spec.Role} in Swarm, and stays a {same.Spec.Role} in swarmnet"));
-        foreach (var (name, value) in same.Spec.Labels ?? ImmutableDictionary<string, string>.Empty)
+                + $"{found.Spec.Availability} in swarmnet"));
+        if (node.Spec.Role != found.Spec.Role)
+            Findings.Add(new(subject, $"it is a {node.Spec.Role} in Swarm, and stays a {found.Spec.Role} in swarmnet"));
+        foreach (var (name, value) in found.Spec.Labels ?? ImmutableDictionary<string, string>.Empty)
             if (labels.Remove(name, out var wanted) && wanted != value)
                 Existing(subject, $"its label {name} is {wanted} in Swarm, and stays {value} in swarmnet");
         if (labels.Count > 0)
-            Labels.Add(new(same, labels));
+            Labels.Add(new(found, labels));
     }
 
     private void Add(NetworkDto network)
     {
         var subject = $"network {network.Name}";
-        if (_scene.New.Networks.FirstOrDefault(one => one.Name == network.Name && one.Scope == "swarm") is { } same)
+        if (_state.New.Networks.FirstOrDefault(x => x.Name == network.Name && x.Scope == "swarm") is { } found)
         {
-            if ((same.Driver, same.Internal, StackNames.Of(same.Labels))
+            if ((found.Driver, found.Internal, StackNames.Of(found.Labels))
                 != (network.Driver, network.Internal, StackNames.Of(network.Labels)))
                 Existing(subject, "swarmnet's network of that name is used, although its driver, internal flag or "
                     + "stack differs");
@@ -121,13 +121,12 @@ internal sealed class ObjectPlan
         });
     }
 
-    /// <summary>Only the copy of a network in a task tells a subnet that the user chose from an automatic one.
-    /// </summary>
+    /// <summary>Only a task's copy of the network shows whether the user chose the subnet.</summary>
     private IpamDto? Addresses(string subject, NetworkDto network)
     {
         var pools = network.Ipam.Config ?? [];
-        var stored = _scene.Old.Tasks.Concat(_scene.Old.Attachments).SelectMany(task => task.NetworksAttachments ?? [])
-            .FirstOrDefault(one => one.Network.Id == network.Id)?.Network;
+        var stored = _state.Old.Tasks.Concat(_state.Old.Attachments).SelectMany(task => task.NetworksAttachments ?? [])
+            .FirstOrDefault(x => x.Network.Id == network.Id)?.Network;
         if (stored?.Spec.IpamOptions?.Configs?.Any(pool => pool.Subnet is { Length: > 0 }) != true)
         {
             if (pools.Count > 0)
@@ -135,22 +134,22 @@ internal sealed class ObjectPlan
                     ? "; no task shows whether you chose that one, so create the network yourself if you did" : "")));
             return null;
         }
-        foreach (var other in _scene.New.Networks.Where(other => other.Scope == "swarm"))
-            if (pools.FirstOrDefault(pool => (other.Ipam.Config ?? []).Any(own => Overlap(own, pool))) is { } taken)
+        foreach (var other in _state.New.Networks.Where(other => other.Scope == "swarm"))
+            if (pools.FirstOrDefault(pool => (other.Ipam.Config ?? []).Any(known => Overlap(known, pool))) is { } taken)
                 Findings.Add(ImportFinding.Blocker(subject, $"its subnet {taken.Subnet} overlaps swarmnet's network "
                     + $"{other.Name}: create {network.Name} in swarmnet with another subnet first"));
         return new IpamDto { Driver = "default", Config = pools };
 
         static bool Overlap(IpamPoolDto first, IpamPoolDto second) =>
-            IPNetwork.TryParse(first.Subnet, out var one) && IPNetwork.TryParse(second.Subnet, out var two)
-            && (one.Contains(two.BaseAddress) || two.Contains(one.BaseAddress));
+            IPNetwork.TryParse(first.Subnet, out var x) && IPNetwork.TryParse(second.Subnet, out var y)
+            && (x.Contains(y.BaseAddress) || y.Contains(x.BaseAddress));
     }
 
     private void AddConfig(TaskFileDto config)
     {
-        if (Find(_scene.New.Configs, config) is not { } same)
+        if (Find(_state.New.Configs, config) is not { } found)
             Configs.Add(config.Spec);
-        else if (!(same.Spec.Data ?? default).Span.SequenceEqual((config.Spec.Data ?? default).Span))
+        else if (!(found.Spec.Data ?? default).Span.SequenceEqual((config.Spec.Data ?? default).Span))
             Existing($"config {config.Spec.Name}", "swarmnet's config of that name is used, although its content "
                 + "differs");
     }
@@ -158,7 +157,7 @@ internal sealed class ObjectPlan
     private void AddSecret(TaskFileDto secret)
     {
         var subject = $"secret {secret.Spec.Name}";
-        if (Find(_scene.New.Secrets, secret) is not { } same)
+        if (Find(_state.New.Secrets, secret) is not { } found)
         {
             Secrets.Add(secret);
             if (secret.Spec.Driver?.Name is { Length: > 0 } driver)
@@ -167,7 +166,7 @@ internal sealed class ObjectPlan
             else if (NeedsFile(secret))
                 Findings.Add(new(subject, "it is a template, which only a file can supply"));
         }
-        else if (same.CreatedAt < secret.CreatedAt)
+        else if (found.CreatedAt < secret.CreatedAt)
             Existing(subject, "swarmnet's secret of that name is used, although it is older than Swarm's");
         else
             Findings.Add(new(subject, "swarmnet's secret of that name is used"));

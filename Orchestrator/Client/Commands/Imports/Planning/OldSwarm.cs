@@ -4,10 +4,10 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>What a manager of Docker's Swarm mode reports.</summary>
+/// <summary>The state of the Docker swarm that is being imported.</summary>
 internal sealed record OldSwarm
 {
-    /// <summary>The manager that reported it.</summary>
+    /// <summary>The manager that the state was read from.</summary>
     public string NodeId { get; init; } = "";
 
     public uint DataPort { get; init; }
@@ -43,7 +43,7 @@ internal sealed record OldSwarm
     public string NodeName(string id) => Node(id) is { } node ? NameSearch.NameOf(node) : id;
 
     public NetworkDto? Network(string? target) =>
-        Networks.FirstOrDefault(one => one.Id == target) ?? Networks.FirstOrDefault(one => one.Name == target);
+        Networks.FirstOrDefault(net => net.Id == target) ?? Networks.FirstOrDefault(net => net.Name == target);
 
     public IEnumerable<TaskDto> TasksOf(OldService service) => Tasks.Where(task => task.ServiceId == service.Id);
 
@@ -90,7 +90,7 @@ internal sealed class OldService
 
     public string Name => Spec.Name ?? Id;
 
-    /// <summary>The name of its stack, or its own outside a stack.</summary>
+    /// <summary>The unit of a cutover: the name of the service's stack, or its own name outside a stack.</summary>
     public string Unit => StackNames.Of(Spec.Labels) ?? Name;
 
     public bool IsGlobal => Spec.Mode?.Global is not null;

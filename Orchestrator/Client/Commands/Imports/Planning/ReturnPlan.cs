@@ -62,9 +62,9 @@ internal sealed record ServiceReturn(OldService Old, CutoverRecord Record, bool 
 /// </summary>
 internal sealed class ReturnPlan
 {
-    private readonly ImportScene _state;
+    private readonly ImportState _state;
 
-    public ReturnPlan(ImportScene state, IReadOnlyList<string> units)
+    public ReturnPlan(ImportState state, IReadOnlyList<string> units)
     {
         _state = state;
         var cutOver = state.ServicesOf(units).Where(service => service.Record is not null).ToList();
@@ -171,7 +171,7 @@ internal sealed class ReturnPlan
         });
 
         static string ImageAndMounts(ServiceSpecDto spec) => spec.TaskTemplate?.ContainerSpec?.Image?.Split('@')[0]
-            + ImportScene.Join(spec.Mounts().Select(mount => $" {mount.Source}:{mount.Target}"));
+            + ImportState.Join(spec.Mounts().Select(mount => $" {mount.Source}:{mount.Target}"));
     }
 
     /// <summary>A volume may have been moved, reset or restored since the cutover.</summary>
@@ -188,7 +188,7 @@ internal sealed class ReturnPlan
             hosts.Add(last);
         var id = service.Record!.Places.ElementAtOrDefault(slot - 1) ?? "";
         if (hosts.Count > 1)
-            return Block(subject, $"its volumes are on different nodes: {ImportScene.Join(hosts)}");
+            return Block(subject, $"its volumes are on different nodes: {ImportState.Join(hosts)}");
         if (hosts is [var host])
             id = _state.OldNode(host)?.Id ?? Block(subject, $"its data is now on {host}, which is not in the old "
                 + "swarm: move it back with swarmnet volume move");

@@ -8,7 +8,7 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
 /// <summary>Turns the spec of a Swarm service into swarmnet's, and reports each difference.</summary>
-internal sealed class SpecTranslation(ImportScene state, OldService service, List<ImportFinding> findings)
+internal sealed class SpecTranslation(ImportState state, OldService service, List<ImportFinding> findings)
 {
     private const int AnonymousNameLength = 64;
 
@@ -85,7 +85,7 @@ internal sealed class SpecTranslation(ImportScene state, OldService service, Lis
                 .Select(NameSearch.NameOf).ToList();
             if (differing.Count > 0)
                 Warn(ImportRisks.Placement, $"the constraint {text} selects other nodes in swarmnet, where it has the "
-                    + $"opposite result on {ImportScene.Join(differing)}");
+                    + $"opposite result on {ImportState.Join(differing)}");
             yield return text;
         }
         if (!data.NeedsConstraint(service))
@@ -135,7 +135,7 @@ internal sealed class SpecTranslation(ImportScene state, OldService service, Lis
     {
         null or [] => "; no swarmnet node has it, so it must be in a registry",
         var hosts when state.New.Engines.Reached.Except(hosts).Any() =>
-            $"; it is only on {ImportScene.Join(hosts)}: if it was built there, run swarmnet image push {image}",
+            $"; it is only on {ImportState.Join(hosts)}: if it was built there, run swarmnet image push {image}",
         _ => "",
     };
 
@@ -156,7 +156,7 @@ internal sealed class SpecTranslation(ImportScene state, OldService service, Lis
                 Warn(ImportRisks.AnonymousVolume, $"{target} is a volume of one task, so the new tasks start with it "
                     + "empty; its data stays with the stopped container");
         var unreachable = state.Old.RunningOf(service).Select(task => task.NodeId!).Where(id => !state.IsReached(id));
-        if (ImportScene.Join(unreachable.Select(state.Old.NodeName)) is { Length: > 0 } nodes)
+        if (ImportState.Join(unreachable.Select(state.Old.NodeName)) is { Length: > 0 } nodes)
             Warn(ImportRisks.AnonymousVolume, $"swarmnet cannot see its containers on {nodes}: if its image has a "
                 + "VOLUME, the new tasks start with it empty");
         var binds = mounts.Where(mount => mount.Type is null or "bind").Select(mount => mount.Source ?? "")
@@ -164,7 +164,7 @@ internal sealed class SpecTranslation(ImportScene state, OldService service, Lis
         if (binds[true].Any())
             Note("through the Docker socket it sees swarmnet's services, and no longer Swarm's");
         if (binds[false].Any())
-            Note($"bind mounts are not copied, and must exist on its nodes: {ImportScene.Join(binds[false])}");
+            Note($"bind mounts are not copied, and must exist on its nodes: {ImportState.Join(binds[false])}");
     }
 
     private void Note(string text) => findings.Add(new(Subject, text));

@@ -13,7 +13,7 @@ internal sealed record SwarmConstraint(string Key, bool IsEqual, string Value)
 
     public bool Is(string key) => Key.Equals(key, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Addresses and platforms count as met.</summary>
+    /// <summary>Constraints on other keys, such as the address or platform, count as met.</summary>
     public bool Allows(NodeDto node)
     {
         var actual = Key.ToLowerInvariant() switch

@@ -4,11 +4,11 @@ using Orchestrator.Client.Commands.Stacks;
 
 namespace Orchestrator.Client.Commands.Imports.Planning;
 
-/// <summary>Why two stacks belong in the same system.</summary>
+/// <summary>A reason for two units (stacks, or services outside a stack) to be in the same cluster.</summary>
 /// <param name="Risk">null if they must not be separated</param>
 internal sealed record UnitLink(string First, string Second, string? Risk, string Text)
 {
-    /// <returns>null unless the link leads from one of these units to another one</returns>
+    /// <returns>the end of the link that is outside these units; null unless exactly one end is</returns>
     public string? Leaving(IReadOnlyCollection<string> units) =>
         units.Contains(First) == units.Contains(Second) ? null : units.Contains(First) ? Second : First;
 }
@@ -17,25 +17,25 @@ internal sealed record UnitLink(string First, string Second, string? Risk, strin
 /// </summary>
 internal static partial class UnitLinks
 {
-    public static ImmutableArray<UnitLink> Of(ImportScene scene)
+    public static ImmutableArray<UnitLink> Of(ImportState state)
     {
-        var services = scene.Old.Services.Where(service => !scene.Old.IsJob(service))
+        var services = state.Old.Services.Where(service => !state.Old.IsJob(service))
             .OrderBy(service => service.Name, StringComparer.Ordinal).ToList();
-        return [.. Networks(scene.Old, services).Concat(Data(scene.New, services)).Distinct()];
+        return [.. Networks(state.Old, services).Concat(Data(state.New, services)).Distinct()];
     }
 
     /// <summary>Partitions the units, so that linked ones are in one group.</summary>
     public static List<List<string>> Groups(IEnumerable<string> units, ImmutableArray<UnitLink> links)
     {
-        var (left, groups) = (units.Distinct().ToList(), new List<List<string>>());
-        while (left.Count > 0)
+        var (remaining, groups) = (units.Distinct().ToList(), new List<List<string>>());
+        while (remaining.Count > 0)
         {
             var group = new List<string>();
-            for (var next = left[0]; next is not null;)
+            for (var next = remaining[0]; next is not null;)
             {
                 group.Add(next);
-                left.Remove(next);
-                next = links.Select(link => link.Leaving(group)).OfType<string>().FirstOrDefault(left.Contains);
+                remaining.Remove(next);
+                next = links.Select(link => link.Leaving(group)).OfType<string>().FirstOrDefault(remaining.Contains);
             }
             groups.Add(group);
         }
@@ -57,10 +57,10 @@ internal static partial class UnitLinks
                 yield return link;
             foreach (var (caller, _) in network)
             {
-                var words = WordsOf(caller, old);
-                words.ExceptWith(network.Where(one => one.Service.Unit == caller.Unit).SelectMany(one => one.Names));
+                var tokens = TokensOf(caller, old);
+                tokens.ExceptWith(network.Where(x => x.Service.Unit == caller.Unit).SelectMany(x => x.Names));
                 foreach (var (other, names) in network.Where(member => member.Service.Unit != caller.Unit))
-                    if (names.FirstOrDefault(words.Contains) is { } name)
+                    if (names.FirstOrDefault(tokens.Contains) is { } name)
                         yield return new(caller.Unit, other.Unit, ImportRisks.Dependency,
                             $"{caller.Name} refers to {name} on network {network.Key}");
             }
@@ -85,7 +85,7 @@ internal static partial class UnitLinks
         where string.CompareOrdinal(first, second) < 0
         select new UnitLink(first, second, risk, text);
 
-    private static HashSet<string> WordsOf(OldService service, OldSwarm old)
+    private static HashSet<string> TokensOf(OldService service, OldSwarm old)
     {
         var container = service.Spec.TaskTemplate?.ContainerSpec;
         var configs = old.Configs.Where(config => service.Spec.ConfigNames().Contains(config.Spec.Name))

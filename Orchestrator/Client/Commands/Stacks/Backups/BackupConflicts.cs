@@ -20,7 +20,7 @@ internal static class BackupConflicts
         var rotated = steps.Secrets.Where(file => file.Kind == FileStepKind.Replace).Select(file => file.Name)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         var locked = stored.Where(policy => rotated.Contains(policy.Repository.PasswordSecret)).ToList();
-        if (locked.Find(one => one.Stack is not null && one.Status!.Any(status => status.LastBackup is not null))
+        if (locked.Find(item => item.Stack is not null && item.Status!.Any(status => status.LastBackup is not null))
             is { } declared)
             throw new CliException(
                 ExitCode.Conflict, $"{PasswordChange(declared)}, so nothing was sent", null,
@@ -46,7 +46,7 @@ internal static class BackupConflicts
     {
         if (step.Before is not { } before)
         {
-            foreach (var other in stored.Where(one => one.Stack != step.Wanted.Stack).Select(one => one.Volume))
+            foreach (var other in stored.Where(item => item.Stack != step.Wanted.Stack).Select(item => item.Volume))
                 if (SlotTemplates.Matches(other, step.Volume) || SlotTemplates.Matches(step.Volume, other))
                     yield return $"the backup policy of {step.Volume} overlaps that of {other}, which is not in the "
                         + "files: the exact name takes precedence";

@@ -42,8 +42,8 @@ internal sealed class BackupPolicyRequests(NamespaceStep space)
             warnings.AddRange(await SetAsync(earlier));
         ServiceUpdateCalls.Warn(space.Run, [.. warnings.Distinct()]);
 
-        async Task<IReadOnlyList<string>> SetAsync(BackupPolicyStep one) =>
-            (await space.Run.Api.SetBackupPolicyAsync(one.Volume, one.Wanted, ct)).Warnings;
+        async Task<IReadOnlyList<string>> SetAsync(BackupPolicyStep item) =>
+            (await space.Run.Api.SetBackupPolicyAsync(item.Volume, item.Wanted, ct)).Warnings;
     }
 
     private Task RemoveAsync(string volume, CancellationToken ct) => space.Run.Api.RemoveBackupPolicyAsync(volume, ct);

@@ -32,14 +32,14 @@ internal sealed partial record BackupPolicyStep(BackupPolicyDto Wanted, BackupPo
             ("secret-key-secret", repository.SecretKeySecret), ("region", repository.Region),
             ("repository-ca", repository.CaCertificates is { } pem ? Fingerprint(pem) : null),
             ("schedule", policy.Schedule), ("time-zone", policy.TimeZone), ("consistency", policy.Consistency),
-            ("command", Words(policy.Command)), ("restore-command", Words(policy.RestoreCommand)),
+            ("command", CommandText(policy.Command)), ("restore-command", CommandText(policy.RestoreCommand)),
             ("members", policy.Members), ("max-downtime", downtime is { } limit ? DurationSyntax.Format(limit) : null),
             ("keep-last", Count(policy.KeepLast)), ("keep-hourly", Count(policy.KeepHourly)),
             ("keep-daily", Count(policy.KeepDaily)), ("keep-weekly", Count(policy.KeepWeekly)),
             ("keep-monthly", Count(policy.KeepMonthly)),
         ];
 
-        static string? Words(IReadOnlyList<string>? command) =>
+        static string? CommandText(IReadOnlyList<string>? command) =>
             command is [_, ..] ? string.Join(' ', command.Select(ShellWords.Quote)) : null;
 
         static string? Count(int count) => count > 0 ? $"{count}" : null;

@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Archives;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>The content of a project path on the client's host, as far as it fits into a bundle.</summary>
+/// <summary>A bind mount source on the client's host, read for upload as a size-limited archive (a bundle).</summary>
 internal sealed class LocalTree
 {
     private const UnixFileMode FolderMode = (UnixFileMode)0b111_101_101;
@@ -17,7 +17,7 @@ internal sealed class LocalTree
     private long _bytes;
 
     /// <summary>Null if the path does not exist.</summary>
-    public FileFacts? Root { get; private set; }
+    public FileStat? Root { get; private set; }
 
     /// <summary>Why the content cannot be uploaded; null if it can.</summary>
     public string? Problem { get; private set; }
@@ -62,7 +62,7 @@ internal sealed class LocalTree
 
     public bool HasFile(string name) => _entries.GetValueOrDefault(name)?.Kind == BundleKind.Regular;
 
-    /// <summary>An engine cannot create one in a read-only folder, and in a volume it would count as data.</summary>
+    /// <summary>Docker cannot create a mount point in a read-only folder, and in a volume it counts as data.</summary>
     public void AddMountPoint(string name, bool isFile)
     {
         var entry = new BundleEntry(name, isFile ? BundleKind.Regular : BundleKind.Folder, FolderMode, []);
@@ -73,7 +73,7 @@ internal sealed class LocalTree
             _entries[name] = isFile ? entry with { Mode = (UnixFileMode)0b110_100_100 } : entry;
     }
 
-    /// <summary>The bundle of a checkout with another umask. Entries that somebody gave a mode keep it.</summary>
+    /// <summary>The bundle as if checked out with another umask. Entries with an explicit mode keep it.</summary>
     public byte[] PackAsWith(UnixFileMode ownUmask, UnixFileMode otherUmask) => FileBundle.Pack(
     [
         .. _entries.Values.Select(entry => _local.Contains(entry.Name) && entry.Mode == ModeWith(entry, ownUmask)
@@ -96,7 +96,7 @@ internal sealed class LocalTree
     private static UnixFileMode ModeWith(BundleEntry entry, UnixFileMode umask) =>
         (entry.Mode.HasFlag(UnixFileMode.UserExecute) ? FileBundle.Permissions : UploadModes.ReadAndWrite) & ~umask;
 
-    private void Add(CliContext host, string path, string name, FileFacts? facts, IReadOnlyCollection<string> excluded)
+    private void Add(CliContext host, string path, string name, FileStat? facts, IReadOnlyCollection<string> excluded)
     {
         if (facts is null || facts.Kind == PathKind.Special || excluded.Contains(name))
             return;

@@ -26,14 +26,14 @@ internal static class MovedPaths
         plan = plan with
         {
             ProjectPaths = plan.ProjectPaths.SetItems(plan.ProjectPaths.Select(path => KeyValuePair.Create(
-                path.Key, moves.Select(move => Rename(path.Value, move)).FirstOrDefault(one => one is not null)
+                path.Key, moves.Select(move => Rename(path.Value, move)).FirstOrDefault(x => x is not null)
                     ?? path.Value))),
         };
         RequireNoFormerVolume(plan, deployed);
         return plan;
     }
 
-    /// <summary>Without a service that mounts it, nothing shows that the volume is this path's.</summary>
+    /// <summary>Fails if an unmounted volume may have this path's data under an earlier name.</summary>
     private static void RequireNoFormerVolume(StackPlan plan, DeployedPaths deployed)
     {
         var names = plan.ProjectPaths.Values.ToHashSet();
@@ -63,8 +63,8 @@ internal static class MovedPaths
 
     private static bool HaveSameEnd(string name, string other)
     {
-        var (one, two) = ($"/{EndOf(name)}", $"/{EndOf(other)}");
-        return one.EndsWith(two, StringComparison.Ordinal) || two.EndsWith(one, StringComparison.Ordinal);
+        var (x, y) = ($"/{EndOf(name)}", $"/{EndOf(other)}");
+        return x.EndsWith(y, StringComparison.Ordinal) || y.EndsWith(x, StringComparison.Ordinal);
     }
 
     private static string EndOf(string name) =>

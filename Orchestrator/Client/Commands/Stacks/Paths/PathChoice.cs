@@ -5,7 +5,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>A container's mount of a project path.</summary>
+/// <summary>A container's mount of a project path: a source that is relative to the Compose file.</summary>
 /// <param name="Name">see <see cref="PathNames"/></param>
 internal sealed record PathUse(string Name, PlannedService Service, ContainerSpecDto Container, MountDto Mount)
 {
@@ -14,7 +14,10 @@ internal sealed record PathUse(string Name, PlannedService Service, ContainerSpe
     public string Target => Path.TrimEndingDirectorySeparator(Mount.Target!);
 }
 
-/// <summary>Decides which project paths stay bind mounts. The first deployment of a path decides for all.</summary>
+/// <summary>
+/// Decides which project paths stay bind mounts on the nodes. The others become uploads or volumes. The first
+/// deployment of a path decides for all later ones.
+/// </summary>
 internal static class PathChoice
 {
     /// <param name="onNodes">the paths that earlier deployments have mounted from the nodes</param>
@@ -35,7 +38,7 @@ internal static class PathChoice
         var volumes = deployed.VolumePaths([.. uses.Select(use => use.Name)]);
         var staying = onNodes.Where(path => path.Writable || deployed.HasService(path.Service))
             .Select(path => path.Name).Where(name => name.Length > 0).ToHashSet();
-        // The others are the devices of volumes.
+        // Project paths without a bind mount are the "device" options of volumes.
         staying.UnionWith(plan.ProjectPaths.Values.Except(uses.Select(use => use.Name)));
         foreach (var use in uses.Where(use => !deployed.IsInUse(use.Name) && !staying.Contains(use.Name)))
         {
@@ -51,7 +54,7 @@ internal static class PathChoice
                 staying.Add(use.Name);
             }
         }
-        // A folder above a staying path stays too, and then so does everything in that folder.
+        // A parent of such a path stays a bind mount too, and so does everything in that parent.
         staying.UnionWith(uses.FindAll(Stays).Select(use => use.Name));
         return uses.FindAll(use => !Stays(use));
 

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
-/// <summary>A project path that is one volume, or one read-only upload.</summary>
+/// <summary>A path relative to the Compose file that becomes a volume, or a secret with its files (upload).</summary>
 /// <param name="Volume">null for a read-only upload</param>
 internal sealed record PathRoot(string Stack, string Name, LocalTree Tree, string? Volume)
 {

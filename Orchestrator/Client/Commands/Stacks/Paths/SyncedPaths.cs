@@ -15,7 +15,7 @@ internal static class SyncedPaths
     public static async Task<List<PathUse>> FindAsync(
         Invocation run, DeployedPaths deployed, List<PathUse> uses, List<PathRoot> refused, CancellationToken ct)
     {
-        // A folder above a staying path stays too, and then so does everything in that folder.
+        // A parent of a refused path stays a bind mount too, and so does everything in that parent.
         var nested = uses.FindAll(use => refused.Exists(root => PathNames.Overlap(root.Name, use.Name)));
         var staying = uses.FindAll(use => nested.Exists(other => PathNames.Overlap(other.Name, use.Name)));
         // A bind mount would hide the data in an existing volume.

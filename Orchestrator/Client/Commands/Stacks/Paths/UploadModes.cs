@@ -6,8 +6,8 @@ using Orchestrator.Core.Primitives.Archives;
 namespace Orchestrator.Client.Commands.Stacks.Paths;
 
 /// <summary>
-/// Keeps an upload that differs from the local files only by the umask of its checkout. Git stores no other bit than
-/// the executable one, so the Compose file's mode shows that umask.
+/// Avoids uploading local files again if they differ from the stored secret only by the umask of their checkout. Git
+/// stores only the executable bit, so the Compose file's mode reveals that umask.
 /// </summary>
 internal static class UploadModes
 {
@@ -27,32 +27,32 @@ internal static class UploadModes
             return plan;
         var stored = await run.Api.ListFilesAsync(TaskFileClient.Secret, null, ct);
         var secrets = plan.Secrets.ToBuilder();
-        foreach (var (index, file) in plan.Secrets.Index().Where(one => trees.ContainsKey(one.Item.Name)))
+        foreach (var (index, file) in plan.Secrets.Index().Where(item => trees.ContainsKey(item.Item.Name)))
             secrets[index] = await KeepAsync(
-                run, file, trees[file.Name], stored.FirstOrDefault(one => one.Spec.Name == file.Name), ct);
+                run, file, trees[file.Name], stored.FirstOrDefault(item => item.Spec.Name == file.Name), ct);
         return plan with { Secrets = secrets.ToImmutable() };
     }
 
     private static async Task<PlannedFile> KeepAsync(
         Invocation run, PlannedFile file, LocalTree tree, TaskFileDto? stored, CancellationToken ct)
     {
-        var (request, own) = (file.Request!, UmaskOf(run.Context, file.Place.Source.Path));
-        var other = stored is null ? own : UmaskOf(stored);
-        if (other != own)
+        var (request, local) = (file.Request!, UmaskOf(run.Context, file.Place.Source.Path));
+        var other = stored is null ? local : UmaskOf(stored);
+        if (other != local)
         {
             if (await StackState.HasAsync(run, stored!, request, ct))
                 return file with { Request = null };
-            if (await StackState.HasAsync(run, stored!, request with { Data = tree.PackAsWith(own, other) }, ct))
+            if (await StackState.HasAsync(run, stored!, request with { Data = tree.PackAsWith(local, other) }, ct))
             {
-                if (((own ^ other) & Read) != 0)
+                if (((local ^ other) & Read) != 0)
                     run.Error.WriteLine($"Warning: {request.Labels![UploadNames.PathLabel]} keeps the modes of a "
                         + $"checkout with umask {Format(other)} until its content changes");
                 return file with { Request = null };
             }
         }
-        if (own == Usual)
+        if (local == Usual)
             return file;
-        var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal).Add(Label, Format(own));
+        var labels = request.Labels!.ToImmutableSortedDictionary(StringComparer.Ordinal).Add(Label, Format(local));
         return file with { Request = request with { Labels = labels } };
     }
 

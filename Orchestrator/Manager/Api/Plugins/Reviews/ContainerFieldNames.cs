@@ -7,16 +7,16 @@ namespace Orchestrator.Manager.Api.Plugins.Reviews;
 
 /// <summary>
 /// The engine ignores the case of field names, and older ones read host settings at the top level too. A plugin that
-/// looks at <c>HostConfig.Privileged</c> would miss those spellings, so a request is brought into one form. Pure.
+/// checks <c>HostConfig.Privileged</c> would miss those spellings, so requests are normalized. Pure.
 /// </summary>
 internal static class ContainerFieldNames
 {
-    private static readonly FrozenSet<string> OfConfig = SetOf(
+    private static readonly FrozenSet<string> ConfigFields = SetOf(
         "Hostname Domainname User AttachStdin AttachStdout AttachStderr ExposedPorts Tty OpenStdin StdinOnce Env Cmd "
         + "Healthcheck ArgsEscaped Image Volumes WorkingDir Entrypoint NetworkDisabled MacAddress OnBuild Labels "
         + "StopSignal StopTimeout Shell HostConfig NetworkingConfig");
 
-    private static readonly FrozenSet<string> OfHost = SetOf(
+    private static readonly FrozenSet<string> HostFields = SetOf(
         "Binds ContainerIDFile LogConfig NetworkMode PortBindings RestartPolicy AutoRemove VolumeDriver VolumesFrom "
         + "ConsoleSize Annotations CapAdd CapDrop CgroupnsMode Dns DnsOptions DnsSearch ExtraHosts GroupAdd IpcMode "
         + "Cgroup Links OomScoreAdj PidMode Privileged PublishAllPorts ReadonlyRootfs SecurityOpt StorageOpt Tmpfs "
@@ -28,7 +28,7 @@ internal static class ContainerFieldNames
         + "Init");
 
     private static readonly FrozenSet<string> Known = SetOf(
-        string.Join(' ', OfConfig.Concat(OfHost))
+        string.Join(' ', ConfigFields.Concat(HostFields))
         + " Type Source Target ReadOnly Consistency BindOptions VolumeOptions TmpfsOptions ImageOptions Propagation "
         + "NonRecursive CreateMountpoint ReadOnlyNonRecursive ReadOnlyForceRecursive NoCopy Subpath DriverConfig Name "
         + "Options SizeBytes Mode Config MaximumRetryCount HostIp HostPort PathOnHost PathInContainer "
@@ -41,14 +41,14 @@ internal static class ContainerFieldNames
         "Labels Volumes ExposedPorts PortBindings Annotations StorageOpt Tmpfs Sysctls Options Config DriverOpts "
         + "EndpointsConfig");
 
-    /// <param name="isCreation">the body has a <c>HostConfig</c>; that of an update is one</param>
+    /// <param name="isCreation">the body contains a <c>HostConfig</c>; an update's body is itself one</param>
     /// <returns>a copy with the names of Docker's API reference</returns>
     /// <exception cref="ApiException">the body is ambiguous</exception>
     public static JsonObject Normalize(JsonObject body, bool isCreation)
     {
         var normal = Copy(body, isMap: false)!.AsObject();
         foreach (var (name, value) in isCreation ? normal : [])
-            if (OfHost.Contains(name) && !IsEmpty(value))
+            if (HostFields.Contains(name) && !IsEmpty(value))
                 throw ApiException.Bad($"{name}: this field belongs in HostConfig");
         return normal;
     }
@@ -62,7 +62,7 @@ internal static class ContainerFieldNames
         var copy = new JsonObject();
         foreach (var (key, value) in fields)
         {
-            // The engine also folds a few letters outside of ASCII.
+            // The engine's case folding also covers a few non-ASCII letters.
             if (!isMap && !Ascii.IsValid(key))
                 throw ApiException.Bad("the request has a field name that is not ASCII");
             var name = !isMap && Known.TryGetValue(key, out var known) ? known : key;

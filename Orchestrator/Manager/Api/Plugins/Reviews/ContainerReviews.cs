@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Plugins.Reviews;
 /// <summary>Admission for containers of the Docker API, which are not created through a transaction.</summary>
 internal static class ContainerReviews
 {
-    /// <param name="oldSpec">for an update: the present host settings</param>
+    /// <param name="oldSpec">for an update: the current host settings</param>
     /// <returns>the body to send to the engine, and the warnings</returns>
     /// <inheritdoc cref="PluginReviews.RunAsync"/>
     public static async Task<(JsonObject Body, IReadOnlyList<string> Warnings)> RunAsync(

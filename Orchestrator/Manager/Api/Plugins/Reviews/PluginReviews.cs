@@ -6,7 +6,7 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Api.Plugins.Reviews;
 
-/// <summary>Has the admission plugins review the specs of one request, each spec once.</summary>
+/// <summary>Sends the specs of one request to the admission plugins, each spec once.</summary>
 internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = false)
 {
     public const string Route = "/v1/admission/review";
@@ -59,13 +59,13 @@ internal sealed class PluginReviews(ManagerContext manager, bool isDryRun = fals
     {
         string[] refusals =
         [
-            .. outcomes.Where(one => one.Verdict is { IsAllowed: false }).Select(one =>
-                $"admission plugin {one.Plugin.Name} refused {subject}: "
-                + (one.Verdict!.Reason.Length > 0 ? one.Verdict.Reason : "it gave no reason")),
+            .. outcomes.Where(item => item.Verdict is { IsAllowed: false }).Select(item =>
+                $"admission plugin {item.Plugin.Name} refused {subject}: "
+                + (item.Verdict!.Reason.Length > 0 ? item.Verdict.Reason : "it gave no reason")),
         ];
         if (refusals.Length > 0)
             throw ApiException.Forbidden(string.Join("; ", refusals), ErrorCodes.AdmissionRefused);
-        if (outcomes.FirstOrDefault(one => one is { Verdict: null, Plugin.FailsOpen: false }) is { } failed)
+        if (outcomes.FirstOrDefault(item => item is { Verdict: null, Plugin.FailsOpen: false }) is { } failed)
             throw ApiException.Unavailable(
                 $"{subject} was not accepted, because admission plugin {failed.Plugin.Name} could not review it: "
                 + failed.Failure, ErrorCodes.AdmissionUnavailable);

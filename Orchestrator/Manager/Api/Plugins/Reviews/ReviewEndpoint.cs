@@ -13,8 +13,8 @@ using Orchestrator.Manager.Api.Services.Specs;
 namespace Orchestrator.Manager.Api.Plugins.Reviews;
 
 /// <summary>
-/// Reviews a service of a stack before anything is sent. Unlike the other previews, it accepts a spec whose networks,
-/// secrets, configs or namespace do not exist yet.
+/// Runs admission for a stack's service before deployment. Unlike the other previews, it accepts a spec whose
+/// networks, secrets, configs or namespace do not exist yet.
 /// </summary>
 internal static class ReviewEndpoint
 {
@@ -22,7 +22,7 @@ internal static class ReviewEndpoint
         .MapPost("/swarmnet/v1/admission/review", http => ReviewAsync(http, context.RequireManager(http)))
         .OnlyReads().Requires(Verb.Plan, "service");
 
-    /// <summary>For the other previews: a client that uses this route sends them incomplete specs.</summary>
+    /// <summary>Admission for the other previews. Clients of this route skip it, as their specs are partial.</summary>
     /// <inheritdoc cref="PluginReviews.PreviewAsync"/>
     public static async Task<IReadOnlyList<string>> UnlessSkippedAsync(
         HttpContext http, ManagerContext manager, IEnumerable<Change> changes) => http.Flag("skipAdmission")

@@ -10,7 +10,7 @@ internal static class ContainerSpecMapper
 
     public static ContainerSpec Read(ContainerSpecDto dto)
     {
-        RefuseUnavailable(dto);
+        RejectUnsupported(dto);
         return new ContainerSpec
         {
             Image = dto.Image ?? "",
@@ -78,7 +78,7 @@ internal static class ContainerSpecMapper
         Configs = Wire.ListOrNull(spec.Configs, TaskFileMapper.Reference<ConfigReferenceDto>),
     };
 
-    private static void RefuseUnavailable(ContainerSpecDto dto)
+    private static void RejectUnsupported(ContainerSpecDto dto)
     {
         if (dto.Isolation is not (null or "" or DefaultIsolation))
             throw ApiException.Bad($"ContainerSpec.Isolation: only '{DefaultIsolation}' exists on Linux");

@@ -8,8 +8,8 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 
 internal static class ContainerValidator
 {
-    private const int WorstOomScore = 1000;
-    private static readonly TimeSpan ShortestHealthTime = TimeSpan.FromMilliseconds(1);
+    private const int MaxOomScore = 1000;
+    private static readonly TimeSpan MinHealthDuration = TimeSpan.FromMilliseconds(1);
 
     /// <param name="before">the stored spec; null for a new service</param>
     public static void Check(ContainerSpec spec, ContainerSpec? before)
@@ -68,9 +68,9 @@ internal static class ContainerValidator
         if (spec.StopSignal.Any(c => !char.IsAsciiLetterOrDigit(c) && c is not ('+' or '-')))
             throw ApiException.Bad($"ContainerSpec.StopSignal: '{spec.StopSignal}' is not a valid signal; expected a "
                 + "name or number, such as SIGTERM or 15");
-        if (spec.OomScoreAdj is < -WorstOomScore or > WorstOomScore)
+        if (spec.OomScoreAdj is < -MaxOomScore or > MaxOomScore)
             throw ApiException.Bad(
-                $"ContainerSpec.OomScoreAdj: must be from -{WorstOomScore} to {WorstOomScore}, not {spec.OomScoreAdj}");
+                $"ContainerSpec.OomScoreAdj: must be from -{MaxOomScore} to {MaxOomScore}, not {spec.OomScoreAdj}");
     }
 
     private static void Host(ContainerSpec spec)
@@ -112,7 +112,7 @@ internal static class ContainerValidator
                 $"{field}.Test: expected [\"NONE\"], [\"CMD\", command, arguments…] or [\"CMD-SHELL\", line]");
         Texts.NoZero($"{field}.Test", health.Test);
         foreach (var time in (TimeSpan[])[health.Interval, health.Timeout, health.StartPeriod, health.StartInterval])
-            if (time > TimeSpan.Zero && time < ShortestHealthTime)
+            if (time > TimeSpan.Zero && time < MinHealthDuration)
                 throw ApiException.Bad($"{field}: durations cannot be shorter than 1 ms");
         if (health.Retries < 0)
             throw ApiException.Bad($"{field}.Retries: must be 0 (the default) or more, not {health.Retries}");

@@ -7,7 +7,7 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 
 internal static class EndpointValidator
 {
-    private const uint LastPort = 65535;
+    private const uint MaxPort = 65535;
 
     public static void Check(EndpointSpec endpoint)
     {
@@ -24,22 +24,22 @@ internal static class EndpointValidator
 
     private static void Check(PortConfig port)
     {
-        if (port.Target is 0 or > LastPort)
+        if (port.Target is 0 or > MaxPort)
             throw ApiException.Bad(
-                $"EndpointSpec.Ports.TargetPort: must be a port from 1 to {LastPort}, not {port.Target}");
-        if (port.Published > LastPort)
-            throw ApiException.Bad($"EndpointSpec.Ports.PublishedPort: must be a port up to {LastPort} (0 = the system "
+                $"EndpointSpec.Ports.TargetPort: must be a port from 1 to {MaxPort}, not {port.Target}");
+        if (port.Published > MaxPort)
+            throw ApiException.Bad($"EndpointSpec.Ports.PublishedPort: must be a port up to {MaxPort} (0 = the system "
                 + $"picks one), not {port.Published}");
         Texts.Plain("EndpointSpec.Ports.Name", port.Name);
-        CheckChoice(port);
+        CheckHostBinding(port);
     }
 
-    private static void CheckChoice(PortConfig port)
+    private static void CheckHostBinding(PortConfig port)
     {
         if (port.PublishedEnd != 0 && (port.Published == 0 || port.PublishedEnd <= port.Published
-            || port.PublishedEnd > LastPort))
+            || port.PublishedEnd > MaxPort))
             throw ApiException.Bad($"EndpointSpec.Ports: {port.Published}-{port.PublishedEnd} is not a valid port "
-                + $"range within 1 to {LastPort}");
+                + $"range within 1 to {MaxPort}");
         if (port.HostIp.Length > 0 && !IPAddress.TryParse(port.HostIp, out _))
             throw ApiException.Bad($"EndpointSpec.Ports.HostIP: '{port.HostIp}' is not an IP address");
         if (port.Mode != PublishMode.Host && (port.PublishedEnd != 0 || port.HostIp.Length > 0))
@@ -52,6 +52,6 @@ internal static class EndpointValidator
         HostPort[] fixedPorts =
             [.. ports.Where(port => port is { Published: not 0, PublishedEnd: 0 }).Select(HostPort.Of)];
         return fixedPorts.GroupBy(port => (port.Number, port.Protocol))
-            .Any(group => group.Index().Any(one => group.Skip(one.Index + 1).Any(one.Item.ClashesWith)));
+            .Any(group => group.Index().Any(entry => group.Skip(entry.Index + 1).Any(entry.Item.ClashesWith)));
     }
 }

@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Warns about a new route that takes requests away from a login or an allow-list. Pure.</summary>
+/// <summary>Warns about a new route whose requests bypass an existing route's login or allow-list. Pure.</summary>
 internal static class EscapedRules
 {
     private static readonly (string Name, ServiceOption[] Options)[] Rules =
@@ -20,13 +20,13 @@ internal static class EscapedRules
         foreach (var route in GatewayOptions.Domains.Of(spec))
         {
             var (name, owner) = RouteTakeovers.Matching(route)
-                .Select(one => (one, index.OwnerOf(RouteTakeovers.HostOf(one), RouteTakeovers.PathOf(one))))
+                .Select(match => (match, index.OwnerOf(RouteTakeovers.HostOf(match), RouteTakeovers.PathOf(match))))
                 .FirstOrDefault(pair => pair.Item2 is not null);
-            if (owner is null || owner.Namespace != state.Scope || IsServerOf(owner.Spec, spec))
+            if (owner is null || owner.Namespace != state.Scope || IsAuthServerOf(owner.Spec, spec))
                 continue;
             var host = RouteTakeovers.HostOf(name);
             if (owner.Spec.Name == spec.Name && host == route.Host)
-                continue; // its own options still apply, and their removal has another warning
+                continue; // the service's own options still apply; a separate warning covers their removal
             var paths = RouteOptions.Scoped.Of(owner.Spec).Select(item => item.Path)
                 .Where(path => ScopedOptions.IsUnder(path, route.Path)).Prepend(route.Path).ToList();
             foreach (var (rule, options) in Rules)
@@ -38,7 +38,7 @@ internal static class EscapedRules
     }
 
     /// <summary>The paths of an authentication server must be reachable without a login.</summary>
-    private static bool IsServerOf(ServiceSpec user, ServiceSpec spec) =>
+    private static bool IsAuthServerOf(ServiceSpec user, ServiceSpec spec) =>
         GatewayOptions.AuthAddressesOf(user.Labels).Any(address => address.Name == spec.Name);
 
     private static bool Has(ServiceSpec spec, string host, string path, ServiceOption[] options) =>

@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Api.Services.Specs;
 
-/// <summary>Warns about changes to who may reach a service, which a rollback can also make.</summary>
+/// <summary>Warns about changes to a service's access restrictions, including those made by a rollback.</summary>
 internal static class ExposureWarnings
 {
     /// <param name="state">the view of the spec's namespace, before the spec is stored</param>
@@ -32,12 +32,12 @@ internal static class ExposureWarnings
         var scopes = ScopedOptions.ScopesOf(stored).Union(ScopedOptions.ScopesOf(spec)).ToArray();
         foreach (var scope in scopes.Where(scope => IsLost(scope) && Served(spec, scope).Any(IsLost)))
         {
-            var place = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
+            var area = scope is ("", "") ? "its domains" : $"the paths under {scope.Host}{scope.Path}";
             var kept = scopes.Where(inner => (scope.Host.Length == 0 || inner.Host == scope.Host)
                     && ScopedOptions.IsUnder(inner.Path, scope.Path) && IsProtected(inner))
                 .Select(inner => inner.Host + inner.Path).ToArray();
             var exception = kept.Length == 0 ? "" : $", except under {string.Join(", ", kept)}";
-            return $"{spec.Name} no longer has {option.Flag}: {place} {effect}{exception}";
+            return $"{spec.Name} no longer has {option.Flag}: {area} {effect}{exception}";
         }
         return null;
 

@@ -69,10 +69,10 @@ internal static class FileReferenceValidator
                 throw ApiException.Bad($"{kind} {file.Name}: File.Name '{file.Target}' would be the same file on the "
                     + $"nodes as '{paths[path].Target}' of {paths[path].Name}: choose another name");
         }
-        RequireNotNested(paths);
+        RequireNotNested(kind, paths);
     }
 
-    private static void RequireNotNested(Dictionary<string, FileReference> paths)
+    private static void RequireNotNested(string kind, Dictionary<string, FileReference> paths)
     {
         foreach (var (path, file) in paths)
             for (var folder = Path.GetDirectoryName(path); folder is not null; folder = Path.GetDirectoryName(folder))

@@ -1,8 +1,8 @@
 namespace Orchestrator.Manager.Api.Services.Specs;
 
 /// <summary>
-/// When a health check times out, the engine kills only its shell. PID 1 inherits the children, and PostgreSQL takes
-/// one that fails for a crashed backend.
+/// When a health check times out, the engine kills only its shell. PID 1 inherits the children, and PostgreSQL
+/// mistakes a failing child for a crashed backend.
 /// </summary>
 internal static class HealthCheckWarnings
 {

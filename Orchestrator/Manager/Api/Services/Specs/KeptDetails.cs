@@ -51,11 +51,11 @@ internal static class KeptDetails
         var known = (stored.Endpoint?.Ports ?? []).Where(port => port.Mode == PublishMode.Host)
             .Select(ServiceSpecMapper.Port).ToList();
         foreach (var port in (sent.EndpointSpec?.Ports ?? []).OfType<PortConfigDto>())
-            if (known.Find(old => IsSame(old, port)) is { } had)
+            if (known.Find(old => IsSame(old, port)) is { } previous)
             {
-                known.Remove(had);
-                port.HostIp ??= had.HostIp;
-                port.PublishedPortEnd ??= had.PublishedPortEnd;
+                known.Remove(previous);
+                port.HostIp ??= previous.HostIp;
+                port.PublishedPortEnd ??= previous.PublishedPortEnd;
             }
     }
 

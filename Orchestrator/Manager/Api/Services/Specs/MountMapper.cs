@@ -13,7 +13,7 @@ internal static class MountMapper
                 + "and TmpfsOptions.Options are not available");
         return new Mount
         {
-            Type = ApiWords.MountTypeOf(dto.Type, "ContainerSpec.Mounts.Type"),
+            Type = ApiEnums.MountTypeOf(dto.Type, "ContainerSpec.Mounts.Type"),
             Source = dto.Source ?? "",
             Target = dto.Target ?? "",
             ReadOnly = dto.ReadOnly,
@@ -27,7 +27,7 @@ internal static class MountMapper
 
     public static MountDto Write(Mount mount) => new()
     {
-        Type = ApiWords.Of(mount.Type),
+        Type = ApiEnums.Of(mount.Type),
         Source = Wire.OrNull(mount.Source),
         Target = Wire.OrNull(mount.Target),
         ReadOnly = mount.ReadOnly,

@@ -36,38 +36,38 @@ internal static class MountValidator
     private static void Bind(Mount mount)
     {
         if (mount.Volume is not null || mount.Tmpfs is not null)
-            throw Wrong(mount, "a bind mount takes BindOptions only");
+            throw Invalid(mount, "a bind mount takes BindOptions only");
         if (mount.Source.Length == 0)
-            throw Wrong(mount, "a bind mount needs a Source, a path on the host");
+            throw Invalid(mount, "a bind mount needs a Source, a path on the host");
         if (!IsAbsolute(mount.Source))
-            throw Wrong(mount, $"the source '{mount.Source}' of a bind mount is not an absolute path");
+            throw Invalid(mount, $"the source '{mount.Source}' of a bind mount is not an absolute path");
         if (!Propagations.Contains(mount.Bind?.Propagation ?? ""))
-            throw Wrong(mount, $"unknown propagation '{mount.Bind?.Propagation}'");
+            throw Invalid(mount, $"unknown propagation '{mount.Bind?.Propagation}'");
     }
 
     private static void Volume(Mount mount)
     {
         if (mount.Bind is not null || mount.Tmpfs is not null)
-            throw Wrong(mount, "a volume takes VolumeOptions only");
+            throw Invalid(mount, "a volume takes VolumeOptions only");
         if (mount.Source.StartsWith('/'))
-            throw Wrong(mount, $"'{mount.Source}' is not a valid volume name; for a host path use type bind");
+            throw Invalid(mount, $"'{mount.Source}' is not a valid volume name; for a host path use type bind");
         if (mount.IsScratch() && ScratchValidator.ProblemOf(mount) is { } problem)
-            throw Wrong(mount, problem);
+            throw Invalid(mount, problem);
         Texts.Labels("ContainerSpec.Mounts.VolumeOptions.Labels", mount.Volume?.Labels ?? StringMap.Empty);
     }
 
     private static void Tmpfs(Mount mount)
     {
         if (mount.Bind is not null || mount.Volume is not null)
-            throw Wrong(mount, "a tmpfs takes TmpfsOptions only");
+            throw Invalid(mount, "a tmpfs takes TmpfsOptions only");
         if (mount.Source.Length > 0)
-            throw Wrong(mount, "a tmpfs has no Source");
+            throw Invalid(mount, "a tmpfs has no Source");
         if (mount.Tmpfs?.SizeBytes < 0)
-            throw Wrong(mount, "the size cannot be negative");
+            throw Invalid(mount, "the size cannot be negative");
     }
 
     private static bool IsAbsolute(string path) => path.StartsWith('/') || ContainerValidator.HasTemplate(path);
 
-    private static ApiException Wrong(Mount mount, string problem) =>
+    private static ApiException Invalid(Mount mount, string problem) =>
         ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");
 }

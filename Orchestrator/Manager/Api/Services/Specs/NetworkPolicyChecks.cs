@@ -19,8 +19,8 @@ internal static class NetworkPolicyChecks
         if (ServiceOptions.NetworkFrom.Of(spec) is [var owner])
             throw ApiException.Bad(
                 $"label {option.Label}: this service shares the network of {owner.Service}: set it on that service");
-        var carried = state.NetworksOf(spec);
-        if (spec.Template.Networks.FirstOrDefault(one => carried.All(network => network.Id.Value != one.Network))
+        var overlays = state.NetworksOf(spec);
+        if (spec.Template.Networks.FirstOrDefault(one => overlays.All(network => network.Id.Value != one.Network))
             is { } other)
             throw ApiException.Bad($"label {option.Label}: cannot be enforced on the network "
                 + $"{state.Network(new(other.Network))?.Spec.Name ?? other.Network}: use only overlay networks");
@@ -42,17 +42,17 @@ internal static class NetworkPolicyChecks
     public static IEnumerable<string> Warnings(ServiceSpec spec, StateSnapshot state)
     {
         var (option, stored) = (NetworkPolicyOptions.AllowFrom, state.ServiceNamed(spec.Name)?.Spec);
-        var had = stored is not null && option.IsSet(stored);
+        var wasSet = stored is not null && option.IsSet(stored);
         if (!option.IsSet(spec))
-            return had ? [$"{spec.Name} no longer has an allow-list: every task on its networks may call it"] : [];
+            return wasSet ? [$"{spec.Name} no longer has an allow-list: every task on its networks may call it"] : [];
 
-        var known = had ? option.Of(stored!) : [];
-        var own = spec with { Namespace = state.Scope ?? "" };
+        var known = wasSet ? option.Of(stored!) : [];
+        var scoped = spec with { Namespace = state.Scope ?? "" };
         var warnings = option.Of(spec).Except(known).DistinctBy(name => name.Name)
-            .Select(name => WarningOf(state, own, name)).OfType<string>().ToList();
+            .Select(name => WarningOf(state, scoped, name)).OfType<string>().ToList();
         if (option.Of(spec) is [{ IsNone: true }] && known is [{ IsNone: false }, ..])
             warnings.Add($"{spec.Name} now allows no other service; to allow all, remove the label {Label}");
-        if (Publishes(spec) && !(had && Publishes(stored!)))
+        if (Publishes(spec) && !(wasSet && Publishes(stored!)))
             warnings.Add($"{Label} does not protect the published ports of {spec.Name}: they are open to every "
                 + "client and task that can reach a node");
         return warnings;

@@ -31,7 +31,7 @@ internal static class OptionSupport
             var nodes = RouteOptions.All.Contains(option)
                 ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
                 : state.Nodes.Values;
-            // Nor must an older node that joined later.
+            // An older node that joined later must not block such changes either.
             if (ability != AgentAbilities.None && !wasActive
                 && nodes.FirstOrDefault(node => Lacks(node, ability)) is { } older)
                 throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "

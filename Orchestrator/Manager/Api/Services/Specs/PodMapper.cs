@@ -18,7 +18,7 @@ internal static class PodMapper
         pod is null ? null : Wire.ListOrNull(pod.Containers, member => Status(
             member, seen.FirstOrDefault(status => status.Name == member.Name) ?? new() { Name = member.Name }));
 
-    /// <summary>The error with the name of the container that it concerns.</summary>
+    /// <summary>Prefixes the error with the container's name.</summary>
     public static ApiException In(string container, ApiException error) =>
         new(error.Status, $"container {container}: {error.Message}", error.Code);
 

@@ -57,16 +57,16 @@ internal static class PodValidator
                 ? $"Options: unknown option {other}: expected one of {PerContainerOptions.List}"
                 : $"Options: {other} applies to the whole service: set it as a service label");
         // Without the service's labels, which were checked with the main container.
-        var alone = spec.ViewOf(member) with { Labels = member.Options };
-        if (SettingOfTask(alone) is { } setting)
+        var view = spec.ViewOf(member) with { Labels = member.Options };
+        if (TaskWideSetting(view) is { } setting)
             throw ApiException.Bad($"{setting} must be set on the main container, and then applies to the whole task");
-        if (OptionRules.Validate(alone) is { } problem)
+        if (OptionRules.Validate(view) is { } problem)
             throw ApiException.Bad(problem);
-        if (member.Kind == PodContainerKind.Init && SettingOfRunning(member) is { } unused)
+        if (member.Kind == PodContainerKind.Init && SidecarOnlySetting(member) is { } unused)
             throw ApiException.Bad($"an init container cannot have {unused}: remove it, or use a sidecar");
     }
 
-    private static string? SettingOfTask(ServiceSpec alone) => alone.Template.Container switch
+    private static string? TaskWideSetting(ServiceSpec view) => view.Template.Container switch
     {
         { Hostname.Length: > 0 } => "ContainerSpec.Hostname",
         { Hosts.IsEmpty: false } => "ContainerSpec.Hosts",
@@ -75,13 +75,13 @@ internal static class PodValidator
         { Sysctls.IsEmpty: false } => "ContainerSpec.Sysctls",
         var container when container.Labels.Keys.FirstOrDefault(
             label => ServiceOptions.Find(label) is { AllowedOnContainer: true }) is { } label => $"the label {label}",
-        _ when !AffinityCarriers.AffinitiesOf(alone).IsEmpty || !AffinityCarriers.ConstraintsOf(alone).IsEmpty =>
+        _ when !PlacementLabels.AffinitiesOf(view).IsEmpty || !PlacementLabels.ConstraintsOf(view).IsEmpty =>
             "an affinity or constraint",
-        _ when alone.Template.Resources?.Reservations?.Generic.IsEmpty == false => "a generic resource",
+        _ when view.Template.Resources?.Reservations?.Generic.IsEmpty == false => "a generic resource",
         _ => null,
     };
 
-    private static string? SettingOfRunning(PodContainer member) =>
+    private static string? SidecarOnlySetting(PodContainer member) =>
         member.Options.Keys.FirstOrDefault(label => PerContainerOptions.IsProbe(label)
             || label == PodOptions.PreStop.Label || label == PodOptions.PreStopSleep.Label) is { } option
             ? $"the option {option}"

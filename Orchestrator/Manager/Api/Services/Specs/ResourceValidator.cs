@@ -6,8 +6,8 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 internal static class ResourceValidator
 {
     private const string GenericField = "TaskTemplate.Resources.Reservations.GenericResources";
-    private const long SmallestNanoCpus = 1_000_000;
-    private const long SmallestMemory = 4 * 1024 * 1024;
+    private const long MinNanoCpus = 1_000_000;
+    private const long MinMemory = 4 * 1024 * 1024;
 
     public static void Check(ResourceRequirements? resources)
     {
@@ -25,21 +25,21 @@ internal static class ResourceValidator
             foreach (var generic in reservations.Generic)
                 Generic(generic);
             var kinds = reservations.Generic.CountBy(generic => generic.Kind);
-            if (kinds.FirstOrDefault(kind => kind.Value > 1).Key is { } twice)
-                throw ApiException.Bad($"{GenericField}: '{twice}' is requested twice");
+            if (kinds.FirstOrDefault(kind => kind.Value > 1).Key is { } duplicate)
+                throw ApiException.Bad($"{GenericField}: '{duplicate}' is requested twice");
         }
     }
 
     private static void Cpu(long nano)
     {
-        if (nano is < 0 or > 0 and < SmallestNanoCpus)
+        if (nano is < 0 or > 0 and < MinNanoCpus)
             throw ApiException.Bad(
                 $"invalid cpu value {(nano / 1e9).ToString(CultureInfo.InvariantCulture)}: Must be at least 0.001");
     }
 
     private static void Memory(long bytes)
     {
-        if (bytes is < 0 or > 0 and < SmallestMemory)
+        if (bytes is < 0 or > 0 and < MinMemory)
             throw ApiException.Bad($"invalid memory value {bytes}: Must be at least 4MiB");
     }
 

@@ -38,34 +38,34 @@ internal static class ServiceSpecMapper
 
     public static EndpointSpecDto Endpoint(EndpointSpec endpoint) => new()
     {
-        Mode = endpoint.Mode is { } mode ? ApiWords.Of(mode) : null,
+        Mode = endpoint.Mode is { } mode ? ApiEnums.Of(mode) : null,
         Ports = Wire.ListOrNull(endpoint.Ports, Port),
     };
 
     public static PortConfigDto Port(PortConfig port) => new()
     {
         Name = Wire.OrNull(port.Name),
-        Protocol = ApiWords.Of(port.Protocol),
+        Protocol = ApiEnums.Of(port.Protocol),
         TargetPort = port.Target,
         PublishedPort = port.Published,
-        PublishMode = ApiWords.Of(port.Mode),
+        PublishMode = ApiEnums.Of(port.Mode),
         PublishedPortEnd = port.PublishedEnd == 0 ? null : port.PublishedEnd,
         HostIp = Wire.OrNull(port.HostIp),
     };
 
     private static EndpointSpec Endpoint(EndpointSpecDto dto) => new()
     {
-        Mode = ApiWords.EndpointModeOf(dto.Mode, "EndpointSpec.Mode") ?? EndpointMode.VirtualIp,
+        Mode = ApiEnums.EndpointModeOf(dto.Mode, "EndpointSpec.Mode") ?? EndpointMode.VirtualIp,
         Ports = Wire.List(dto.Ports, Port),
     };
 
     private static PortConfig Port(PortConfigDto dto) => new()
     {
         Name = dto.Name ?? "",
-        Protocol = ApiWords.ProtocolOf(dto.Protocol, "EndpointSpec.Ports.Protocol"),
+        Protocol = ApiEnums.ProtocolOf(dto.Protocol, "EndpointSpec.Ports.Protocol"),
         Target = dto.TargetPort,
         Published = dto.PublishedPort,
-        Mode = ApiWords.PublishModeOf(dto.PublishMode, "EndpointSpec.Ports.PublishMode"),
+        Mode = ApiEnums.PublishModeOf(dto.PublishMode, "EndpointSpec.Ports.PublishMode"),
         PublishedEnd = dto.PublishedPortEnd ?? 0,
         HostIp = AddressOf(dto.HostIp),
     };
@@ -113,19 +113,19 @@ internal static class ServiceSpecMapper
     {
         Parallelism = dto.Parallelism,
         Delay = Wire.Time(dto.Delay, $"{field}.Delay"),
-        FailureAction = ApiWords.FailureActionOf(dto.FailureAction, $"{field}.FailureAction"),
+        FailureAction = ApiEnums.FailureActionOf(dto.FailureAction, $"{field}.FailureAction"),
         Monitor = dto.Monitor == 0 ? null : Wire.Time(dto.Monitor, $"{field}.Monitor"),
         MaxFailureRatio = dto.MaxFailureRatio,
-        Order = ApiWords.OrderOf(dto.Order, $"{field}.Order"),
+        Order = ApiEnums.OrderOf(dto.Order, $"{field}.Order"),
     };
 
     private static UpdateConfigDto Policy(UpdatePolicy policy) => new()
     {
         Parallelism = policy.Parallelism,
         Delay = Wire.Nanoseconds(policy.Delay),
-        FailureAction = policy.FailureAction is { } action ? ApiWords.Of(action) : null,
+        FailureAction = policy.FailureAction is { } action ? ApiEnums.Of(action) : null,
         Monitor = Wire.Nanoseconds(policy.Monitor) ?? 0,
         MaxFailureRatio = policy.MaxFailureRatio,
-        Order = policy.Order is { } order ? ApiWords.Of(order) : "",
+        Order = policy.Order is { } order ? ApiEnums.Of(order) : "",
     };
 }

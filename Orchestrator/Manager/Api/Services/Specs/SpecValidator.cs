@@ -15,7 +15,7 @@ internal static class SpecValidator
     /// <exception cref="ApiException">the spec is invalid</exception>
     public static void Check(ServiceSpec spec, ServiceSpec? before = null)
     {
-        var kept = before is null ? [] : Expressions(before);
+        var stored = before is null ? [] : Expressions(before);
         Name(spec.Name);
         Mode(spec.Mode);
         Texts.Labels("Labels", spec.Labels, before?.Labels);
@@ -28,8 +28,8 @@ internal static class SpecValidator
             EndpointValidator.Check(endpoint);
         ContainerValidator.Check(spec.Template.Container, before?.Template.Container);
         ResourceValidator.Check(spec.Template.Resources);
-        Placement(spec.Template.Placement, kept);
-        Affinities(spec, kept);
+        Placement(spec.Template.Placement, stored);
+        Affinities(spec, stored);
         if (OptionRules.Validate(spec) is { } problem)
             throw ApiException.Bad(problem);
         PodValidator.Check(spec, before);
@@ -77,33 +77,33 @@ internal static class SpecValidator
     private static HashSet<string> Expressions(ServiceSpec spec) =>
     [
         .. spec.Template.Placement?.Constraints ?? [], .. spec.Template.Placement?.Spread ?? [],
-        .. AffinityCarriers.ConstraintsOf(spec), .. AffinityCarriers.AffinitiesOf(spec),
+        .. PlacementLabels.ConstraintsOf(spec), .. PlacementLabels.AffinitiesOf(spec),
     ];
 
-    private static void Placement(Placement? placement, HashSet<string> kept)
+    private static void Placement(Placement? placement, HashSet<string> stored)
     {
         if (placement is null)
             return;
         if (placement.Constraints.Length > Limits.Constraints)
             throw ApiException.Bad($"TaskTemplate.Placement.Constraints: more than the limit of {Limits.Constraints}");
         Texts.NoZero("TaskTemplate.Placement.Constraints", placement.Constraints);
-        Constraints(placement.Constraints, kept);
+        Constraints(placement.Constraints, stored);
         foreach (var key in placement.Spread)
         {
-            PlainKey(key, key, kept);
+            CheckKey(key, key, stored);
             if (!IsSpreadKey(key))
                 throw ApiException.Bad($"TaskTemplate.Placement.Preferences: cannot spread over '{key}'; use "
                     + "node.labels.NAME, engine.labels.NAME, or another constraint key");
         }
     }
 
-    private static void Constraints(ImmutableArray<string> texts, HashSet<string> kept)
+    private static void Constraints(ImmutableArray<string> texts, HashSet<string> stored)
     {
         foreach (var text in texts)
         {
             if (!Constraint.TryParse(text, out var constraint, out var problem))
                 throw ApiException.Bad(problem);
-            PlainKey(text, constraint.Expression.Key, kept);
+            CheckKey(text, constraint.Expression.Key, stored);
         }
     }
 
@@ -111,33 +111,33 @@ internal static class SpecValidator
     /// Rejects * and $ in a key: no node has such a key, so every != would match. Wildcards belong in the value, and a
     /// dollar sign comes from an unexpanded variable.
     /// </summary>
-    private static void PlainKey(string text, string key, HashSet<string> kept)
+    private static void CheckKey(string text, string key, HashSet<string> stored)
     {
-        if (!kept.Contains(text) && key.AsSpan().IndexOfAny('*', '$') >= 0)
+        if (!stored.Contains(text) && key.AsSpan().IndexOfAny('*', '$') >= 0)
             throw ApiException.Bad($"'{text}': the key '{key}' must be a plain name, without * and $; only values may "
                 + "be patterns, as in node.labels.zone==eu-*");
     }
 
-    /// <summary>The constraints and affinities that labels and environment entries carry.</summary>
+    /// <summary>Validates the constraints and affinities in labels and environment entries.</summary>
     public static void ValidateExpressions(ServiceSpec spec) => Affinities(spec, []);
 
-    private static void Affinities(ServiceSpec spec, HashSet<string> kept)
+    private static void Affinities(ServiceSpec spec, HashSet<string> stored)
     {
-        if (!AffinityCarriers.HasAffinities(spec) && !AffinityCarriers.HasConstraints(spec))
+        if (!PlacementLabels.HasAffinities(spec) && !PlacementLabels.HasConstraints(spec))
             return;
-        if (AffinityCarriers.Malformed(spec).FirstOrDefault() is { } label)
+        if (PlacementLabels.Malformed(spec).FirstOrDefault() is { } label)
             throw ApiException.Bad($"label {label}: expected a JSON array of strings, such as [\"service==cache\"]");
-        var (affinities, constraints) = (AffinityCarriers.AffinitiesOf(spec), AffinityCarriers.ConstraintsOf(spec));
+        var (affinities, constraints) = (PlacementLabels.AffinitiesOf(spec), PlacementLabels.ConstraintsOf(spec));
         if (affinities.Length > Limits.Constraints || constraints.Length > Limits.Constraints)
             throw ApiException.Bad($"labels and environment: more than the limit of {Limits.Constraints} affinities or "
                 + "constraints");
-        Constraints(constraints, kept);
+        Constraints(constraints, stored);
         foreach (var text in affinities)
         {
             if (!Affinity.TryParse(text, out var affinity, out var problem))
                 throw ApiException.Bad(problem);
-            PlainKey(text, affinity.Label, kept);
-            PlainKey(text, affinity.Topology?.Key ?? "", kept);
+            CheckKey(text, affinity.Label, stored);
+            CheckKey(text, affinity.Topology?.Key ?? "", stored);
         }
     }
 

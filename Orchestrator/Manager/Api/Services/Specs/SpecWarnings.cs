@@ -80,7 +80,7 @@ internal static class SpecWarnings
 
     /// <summary>Empty when everything takes effect at once.</summary>
     public static string Of(NetworkSpec spec, StateSnapshot state) =>
-        string.Join("; ", new[] { Ignored(spec), Delayed(spec, OpenNodes.Of(state)) }.OfType<string>());
+        string.Join("; ", new[] { Ignored(spec), Delayed(spec, NoEncryption.Of(state)) }.OfType<string>());
 
     private static IEnumerable<string> OfHostAccess(ServiceSpec spec, StateSnapshot state)
     {
@@ -129,7 +129,7 @@ internal static class SpecWarnings
     }
 
     private static string? Delayed(NetworkSpec spec, ImmutableArray<Node> nodes) => spec.IsEncrypted && !nodes.IsEmpty
-        ? $"tasks on this network will wait, because {OpenNodes.Describe(nodes)}: {OpenNodes.Remedy}"
+        ? $"tasks on this network will wait, because {NoEncryption.Describe(nodes)}: {NoEncryption.Remedy}"
         : null;
 
     private static bool HasSetting(ServiceSpec spec, string entry, string label) =>

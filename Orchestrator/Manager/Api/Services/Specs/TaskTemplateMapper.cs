@@ -63,7 +63,7 @@ internal static class TaskTemplateMapper
 
     private static RestartPolicy Restart(RestartPolicyDto dto) => new()
     {
-        Condition = ApiWords.ConditionOf(dto.Condition, "TaskTemplate.RestartPolicy.Condition"),
+        Condition = ApiEnums.ConditionOf(dto.Condition, "TaskTemplate.RestartPolicy.Condition"),
         Delay = Wire.Time(dto.Delay, "TaskTemplate.RestartPolicy.Delay"),
         MaxAttempts = dto.MaxAttempts,
         Window = Wire.Time(dto.Window, "TaskTemplate.RestartPolicy.Window"),
@@ -71,7 +71,7 @@ internal static class TaskTemplateMapper
 
     private static RestartPolicyDto Restart(RestartPolicy policy) => new()
     {
-        Condition = policy.Condition is { } condition ? ApiWords.Of(condition) : null,
+        Condition = policy.Condition is { } condition ? ApiEnums.Of(condition) : null,
         Delay = Wire.Nanoseconds(policy.Delay),
         MaxAttempts = policy.MaxAttempts,
         Window = Wire.Nanoseconds(policy.Window),

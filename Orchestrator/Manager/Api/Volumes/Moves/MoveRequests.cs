@@ -4,10 +4,10 @@ using Orchestrator.Control.Volumes.Moves;
 
 namespace Orchestrator.Manager.Api.Volumes.Moves;
 
-/// <summary>Starts and cancels moves. Pure.</summary>
+/// <summary>Starts and cancels volume moves. A hold reserves a volume for a move, backup or restore. Pure.</summary>
 internal static class MoveRequests
 {
-    /// <param name="name">as <see cref="Volume.Name"/></param>
+    /// <param name="name">in the form of <see cref="Volume.Name"/></param>
     /// <param name="source">null if the volume has one copy</param>
     /// <exception cref="ApiException">the move is not possible</exception>
     public static ImmutableArray<Change> Start(

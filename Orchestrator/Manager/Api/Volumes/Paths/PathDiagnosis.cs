@@ -5,7 +5,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Reports the services that depend on a node for their bound paths. Pure.</summary>
+/// <summary>Reports services whose host paths are bound to one node (their home). Pure.</summary>
 internal static class PathDiagnosis
 {
     private const int MaxFindings = 20;

@@ -13,10 +13,10 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>The host paths that are bound to nodes.</summary>
+/// <summary>Serves host path bindings. A service's home is the node that its bind-mounted paths are bound to.</summary>
 internal sealed class PathEndpoints(ApiContext context)
 {
-    // Of one request. Finding the services that share paths compares all pairs.
+    // Limits per request: finding the services that share paths compares all pairs.
     private const int MaxServices = 1000;
     private const int MaxMounts = 5000;
 

@@ -5,8 +5,10 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Decides <c>volume reset</c> for a host path and all paths below it. Pure.</summary>
-/// <param name="state">as the namespace sees it</param>
+/// <summary>
+/// Decides <c>volume reset</c> for a host path and all paths below it. A home is the node they are bound to. Pure.
+/// </summary>
+/// <param name="state">the view of the namespace</param>
 /// <param name="path">normalized</param>
 internal sealed class PathReset(StateSnapshot state, string space, string path, DateTimeOffset now)
 {
@@ -37,7 +39,7 @@ internal sealed class PathReset(StateSnapshot state, string space, string path, 
                 $"path {path} belongs to service {used.PlainName}: choose its new node with --node", ErrorCodes.InUse);
         return rows.ConvertAll(row =>
         {
-            var kept = row.Home!.Paths.RemoveAll(one => MountSources.Overlap(one.Source, path));
+            var kept = row.Home!.Paths.RemoveAll(item => MountSources.Overlap(item.Source, path));
             return row with { Nodes = [], Home = kept.IsEmpty ? null : row.Home with { Paths = kept } };
         });
     }
@@ -54,14 +56,14 @@ internal sealed class PathReset(StateSnapshot state, string space, string path, 
         from service in state.Services.Values
         where PathHomes.Of(state, service.Spec) is null
         let user = new PathUser(
-            service.Spec, PathHomes.HostPathsOf(service.Spec).Where(one => MountSources.Overlap(one.Source, path)))
+            service.Spec, PathHomes.HostPathsOf(service.Spec).Where(item => MountSources.Overlap(item.Source, path)))
         where user is { Paths.IsEmpty: false, IsOptedOut: false, NeedsSeveralNodes: false }
         select PlacementRecords.RowOf(state, service.Spec, now) with
         {
             Home = new PathHome { NodeId = node.Id, Paths = user.Paths },
         };
 
-    /// <summary>What a task writes after the copy was made would be lost.</summary>
+    /// <summary>Data that a task writes after the user has copied the path would be lost.</summary>
     private void RequireStopped(Service service, Node target)
     {
         foreach (var task in state.TasksOf(service.Id).Values)

@@ -5,41 +5,41 @@ using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
-/// <summary>Finds the nodes that have all of some host paths.</summary>
+/// <summary>Finds the nodes that have all the given host paths.</summary>
 internal static class PathSearch
 {
-    private const int NodesAtOnce = 32;
+    private const int MaxParallel = 32;
 
     /// <summary>For the whole search.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
 
-    /// <returns>without the nodes that do not respond in time, or run version 0.4 or earlier</returns>
+    /// <returns>omits nodes that do not respond in time, or run version 0.4 or earlier</returns>
     public static async Task<PathNodesDto> RunAsync(
         ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(Timeout, manager.Time);
-        using var life = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
+        using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         var request = new PathStreamRequest { Paths = paths };
         var reports = new ConcurrentQueue<(string Node, PathReport Report)>();
         await Parallel.ForEachAsync(
             manager.State.Nodes.Values.Where(node => node.IsReady),
-            new ParallelOptions { MaxDegreeOfParallelism = NodesAtOnce, CancellationToken = ct },
+            new ParallelOptions { MaxDegreeOfParallelism = MaxParallel, CancellationToken = ct },
             async (node, _) =>
             {
-                if (await ExamineAsync(manager.Streams, node.Id, request, life.Token) is { } report)
+                if (await QueryAsync(manager.Streams, node.Id, request, lifetime.Token) is { } report)
                     reports.Enqueue((node.Description.Hostname, report));
             });
-        var nodes = reports.OrderBy(one => one.Node, StringComparer.Ordinal)
-            .ToLookup(one => one.Report.HasAll, one => one.Node);
+        var nodes = reports.OrderBy(entry => entry.Node, StringComparer.Ordinal)
+            .ToLookup(entry => entry.Report.HasAll, entry => entry.Node);
         return new()
         {
             Nodes = [.. nodes[true]], EmptyNodes = [.. nodes[false]],
             IsComplete = reports.Count == manager.State.Nodes.Count,
-            OnLocalDisk = !reports.IsEmpty && reports.All(one => one.Report.OnLocalDisk),
+            OnLocalDisk = !reports.IsEmpty && reports.All(entry => entry.Report.OnLocalDisk),
         };
     }
 
-    private static async Task<PathReport?> ExamineAsync(
+    private static async Task<PathReport?> QueryAsync(
         INodeStreams streams, NodeId node, PathStreamRequest request, CancellationToken ct)
     {
         try

@@ -26,7 +26,7 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
 
     public bool IsOptedOut => ServiceOptions.VolumeFailover.Of(spec);
 
-    /// <summary>The spec does not let all tasks run on one node.</summary>
+    /// <summary>Whether the spec prevents all tasks from running on one node.</summary>
     public bool NeedsSeveralNodes
     {
         get
@@ -39,7 +39,7 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
         }
     }
 
-    /// <summary>Splits the services into those that paths, volumes or shared namespaces keep on one node.</summary>
+    /// <summary>Groups the services that must share a node because of paths, volumes or shared namespaces.</summary>
     public static IEnumerable<List<PathUser>> Groups(IEnumerable<PathUser> users)
     {
         var rest = users.ToList();

@@ -6,14 +6,14 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Manager.Api.Volumes.Paths;
 
 /// <summary>
-/// Docker's client and releases before 0.4 send <c>./data</c> as a bind mount, which would hide the volume or upload
-/// that the path has become. Pure.
+/// Rejects a bind mount that would hide the volume or upload that a project path was converted to. Docker's client and
+/// releases before 0.4 send <c>./data</c> as a bind mount. Pure.
 /// </summary>
 internal static class PathVolumeAdmission
 {
     private const int MaxDepth = 16;
 
-    /// <exception cref="ApiException">a bind mount takes the place of such a volume or upload</exception>
+    /// <exception cref="ApiException">a bind mount replaces such a volume or upload</exception>
     public static void Admit(StateSnapshot state, IEnumerable<Change> changes, string userAgent)
     {
         foreach (var change in changes)
@@ -28,7 +28,7 @@ internal static class PathVolumeAdmission
         }
     }
 
-    /// <summary>Such a client sends only the absolute path, so a project path is recognized by its end.</summary>
+    /// <summary>Such a client sends only the absolute path, so a project path is recognized by its suffix.</summary>
     private static void AdmitOlderClient(StateSnapshot state, string stack, ServiceSpec? old, ServiceSpec next)
     {
         var known = (old?.Template.AllMounts() ?? []).Select(mount => mount.Source).ToHashSet();

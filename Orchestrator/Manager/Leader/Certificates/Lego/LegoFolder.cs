@@ -24,8 +24,8 @@ internal sealed class LegoFolder : IDisposable
         var server = new Uri(account.DirectoryUrl).Authority.Replace(':', '_');
         var folder = Path.Combine(Root, "accounts", server, AccountName);
         var keys = Directory.CreateDirectory(Path.Combine(folder, "keys")).FullName;
-        foreach (var place in new[] { keys, folder })
-            File.CreateSymbolicLink(Path.Combine(place, $"{AccountName}.key"), "/proc/self/fd/0");
+        foreach (var directory in new[] { keys, folder })
+            File.CreateSymbolicLink(Path.Combine(directory, $"{AccountName}.key"), "/proc/self/fd/0");
         var registration = new JsonObject
         {
             ["uri"] = account.Url, ["body"] = new JsonObject { ["status"] = "valid" },

@@ -4,7 +4,7 @@ using Orchestrator.Core.Security;
 
 namespace Orchestrator.Manager.Leader.Certificates.Lego;
 
-/// <summary>One order by DNS-01, which the program lego carries out with the cluster's account.</summary>
+/// <summary>Runs one DNS-01 order through the lego program, with the cluster's ACME account.</summary>
 internal sealed class LegoOrder(
     CertificateContext context, AcmeSettings settings, DnsDomain domain, DnsCredentials credentials)
 {
@@ -13,7 +13,7 @@ internal sealed class LegoOrder(
 
     private static readonly TimeSpan ExitLimit = TimeSpan.FromSeconds(5);
 
-    /// <param name="account">registered</param>
+    /// <param name="account">must be registered</param>
     /// <param name="request">the signing request as PEM, so lego never has the certificate's key</param>
     /// <returns>the chain as PEM</returns>
     /// <exception cref="AcmeException">lego failed; the message has no credentials</exception>
@@ -49,11 +49,11 @@ internal sealed class LegoOrder(
             new AcmeException($"cannot start lego with setpriv from util-linux: {reason}") { IsTransient = true });
         try
         {
-            var answer = await process.CaptureAsync(input, TimeLimit, context.Time, ct)
+            var result = await process.CaptureAsync(input, TimeLimit, context.Time, ct)
                 ?? throw new OperationCanceledException();
             return process.ExitCode == 0
-                ? answer.Output
-                : throw LegoOutput.FailureOf(answer, credentials, Environment.MachineName, context.Now);
+                ? result.Output
+                : throw LegoOutput.FailureOf(result, credentials, Environment.MachineName, context.Now);
         }
         finally
         {

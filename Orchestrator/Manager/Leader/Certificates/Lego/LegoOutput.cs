@@ -30,7 +30,7 @@ internal static partial class LegoOutput
 
     /// <param name="manager">the name of the host that ran lego</param>
     public static AcmeException FailureOf(
-        ProgramAnswer answer, DnsCredentials credentials, string manager, DateTimeOffset now)
+        ProgramOutcome answer, DnsCredentials credentials, string manager, DateTimeOffset now)
     {
         var (code, output, errors) = answer;
         if (code == HostProgram.NotFound)

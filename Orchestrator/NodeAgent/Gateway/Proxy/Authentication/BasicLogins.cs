@@ -14,7 +14,7 @@ internal sealed class BasicLogins
     /// <summary>Password hashes are slow by design. Guessing must not take more than one core of the process.</summary>
     private static readonly SemaphoreSlim Hashing = new(1);
 
-    /// <summary>By user name, whose bytes are read as Latin-1 like those of headers.</summary>
+    /// <summary>Keyed by user name, whose bytes are read as Latin-1 like those of headers.</summary>
     private readonly Dictionary<string, string> _hashes = new(StringComparer.Ordinal);
 
     /// <summary>SHA-256 digests of valid credentials, so that only a user's first request is slow.</summary>
@@ -44,7 +44,7 @@ internal sealed class BasicLogins
             && await VerifyAsync(user, credential[(colon + 1)..], digest, exchange.Http.RequestAborted) is { } refusal)
             return refusal;
 
-        // The task must not learn the password, nor mistake it for a login of its own.
+        // The task must not see the password, nor mistake it for one of its own logins.
         headers.Authorization = default;
         exchange.User = user;
         return null;

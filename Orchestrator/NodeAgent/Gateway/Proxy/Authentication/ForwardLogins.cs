@@ -6,20 +6,23 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
-/// <summary>What an authentication service has added to a request that it approved.</summary>
-/// <param name="Cookies">for the response, such as a renewed session</param>
+/// <summary>The headers that an authentication service has added to a request that it approved.</summary>
+/// <param name="Cookies">cookies for the response, such as a renewed session</param>
 internal sealed record Approval(ImmutableArray<GatewayHeader> Headers, StringValues Cookies);
 
-/// <summary>Forward authentication: a request passes only if a task of another service responds with 2xx.</summary>
+/// <summary>
+/// Forward authentication: a request passes only if a task of another service responds with 2xx. While that service has
+/// no ready task, the request may be held (queued).
+/// </summary>
 internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upstream> upstreams)
 {
     private const int MaxAttempts = 3;
     private const int MaxBodyBytes = 1024 * 1024;
     private const string SetCookie = "Set-Cookie";
 
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan AuthTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>They would describe another request than the real one, or make the response conditional.</summary>
+    /// <summary>These headers could misdescribe the request, or make the response conditional.</summary>
     private static readonly string[] WithheldPrefixes =
         ["X-Forwarded-", "X-Original-", "Forwarded", "X-Real-IP", "Host", "If-", "Range", "Sec-WebSocket-"];
 
@@ -55,8 +58,8 @@ internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upst
     private async Task<LocalReply?> SendAsync(Exchange exchange)
     {
         var aborted = exchange.Http.RequestAborted;
-        using var limit = new CancellationTokenSource(Limit, exchange.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(aborted, limit.Token);
+        using var limit = new CancellationTokenSource(AuthTimeout, exchange.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, limit.Token);
         ForwardingHeaders.RemoveForged(exchange);
         List<Backend> tried = [];
         while (tried.Count < MaxAttempts && Choose(tried, exchange.Time.GetTimestamp()) is { } backend)
@@ -67,12 +70,12 @@ internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upst
             {
                 if (backend.Enter() is not { } client)
                     continue;
-                using var response = await client.SendAsync(request, either.Token);
-                await response.Content.LoadIntoBufferAsync(MaxBodyBytes, either.Token);
+                using var response = await client.SendAsync(request, linked.Token);
+                await response.Content.LoadIntoBufferAsync(MaxBodyBytes, linked.Token);
                 if ((int)response.StatusCode is < 200 or >= 500)
                     return LocalReply.AuthUnavailable;
                 backend.Breaker.Succeed();
-                return Decide(exchange, response, await response.Content.ReadAsByteArrayAsync(either.Token));
+                return Decide(exchange, response, await response.Content.ReadAsByteArrayAsync(linked.Token));
             }
             catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException
                 or ObjectDisposedException)
@@ -93,7 +96,7 @@ internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upst
         return LocalReply.NoTask;
     }
 
-    /// <summary>As the route was matched, so that no spelling avoids the service's rules for the host.</summary>
+    /// <summary>Normalized as for route matching, so that no spelling bypasses the rules for the host.</summary>
     private static string AuthorityOf(Exchange exchange)
     {
         var host = exchange.Http.Request.Headers.Host.ToString().ToLowerInvariant();
@@ -106,7 +109,7 @@ internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upst
     private static StringValues ValuesOf(HttpResponseMessage response, string name) =>
         response.Headers.NonValidated.TryGetValues(name, out var values) ? new([.. values]) : default;
 
-    private static bool IsPassed(string name) => RouteOptions.IsRequestHeader(name) && !WithheldPrefixes.Any(
+    private static bool IsForwarded(string name) => RouteOptions.IsRequestHeader(name) && !WithheldPrefixes.Any(
         prefix => ReservedHeaders.Plain(name).StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 
     private Backend? Choose(List<Backend> tried, long now)
@@ -122,7 +125,7 @@ internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upst
         var request = new HttpRequestMessage(HttpMethod.Get, $"{_url.Scheme}://{task}{_url.PathAndQuery}");
         var (original, scheme, authority) = (exchange.Http.Request, SchemeOf(exchange), AuthorityOf(exchange));
         foreach (var (name, values) in original.Headers)
-            if (IsPassed(name))
+            if (IsForwarded(name))
                 request.Headers.TryAddWithoutValidation(name, (IEnumerable<string?>)values);
         Add("Host", _url.Authority.Replace('_', '-')); // Django and Tomcat reject the underscore of STACK_SERVICE
         Add(ForwardingHeaders.For, exchange.Client.Text);
@@ -131,7 +134,7 @@ internal sealed class ForwardLogins(ForwardAuth auth, Dictionary<ServiceId, Upst
         Add("X-Forwarded-Host", authority);
         Add("X-Forwarded-Uri", exchange.Target);
 
-        // The endpoints that were written for nginx read these.
+        // Endpoints that were written for nginx read these headers.
         Add("X-Real-IP", exchange.Client.Text);
         Add("X-Original-Method", original.Method);
         Add("X-Original-URL", $"{scheme}://{authority}{exchange.Target}");

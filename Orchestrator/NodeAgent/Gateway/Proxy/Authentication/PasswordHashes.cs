@@ -30,8 +30,8 @@ internal static class PasswordHashes
         }
     }
 
-    private static bool AreEqual(string one, string other) =>
-        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(one), Encoding.UTF8.GetBytes(other));
+    private static bool AreEqual(string expected, string other) =>
+        CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(expected), Encoding.UTF8.GetBytes(other));
 
     private static string ApacheMd5(byte[] password, string saltText)
     {

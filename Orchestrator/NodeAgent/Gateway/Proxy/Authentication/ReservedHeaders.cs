@@ -4,7 +4,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Authentication;
 
 /// <summary>
 /// The headers that no client may send to a service, not even on its public paths or through a trusted proxy: a task
-/// cannot tell who has set them.
+/// cannot verify their origin.
 /// </summary>
 internal sealed class ReservedHeaders
 {
@@ -37,7 +37,7 @@ internal sealed class ReservedHeaders
         _names.ExceptWith(["Authorization", "Proxy-Authorization", "Cookie", "Host"]);
     }
 
-    /// <summary>CGI-style servers do not distinguish hyphens from underscores, nor PHP from dots.</summary>
+    /// <summary>Normalizes a name: CGI-style servers treat underscores as hyphens, and PHP also dots.</summary>
     public static string Plain(string name) => name.Replace('_', '-').Replace('.', '-');
 
     public void RemoveFrom(IHeaderDictionary headers)

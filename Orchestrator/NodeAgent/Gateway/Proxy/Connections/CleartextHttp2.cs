@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
 /// <summary>
-/// Kestrel serves HTTP/1 and HTTP/2 on one port only if TLS has negotiated the protocol. These features stand in for
-/// that negotiation. A request's scheme is therefore unreliable: <see cref="Exchange.IsHttps"/> is not.
+/// Kestrel serves HTTP/1 and HTTP/2 on one port only if TLS has negotiated the protocol. These features fake that
+/// negotiation. A request's scheme is therefore unreliable: use <see cref="Exchange.IsHttps"/> instead.
 /// </summary>
 internal sealed class CleartextHttp2 : ITlsConnectionFeature, ITlsApplicationProtocolFeature
 {

@@ -2,7 +2,7 @@ using System.Net;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 
-/// <summary>What the requests of a connection share. Kestrel passes it to them as a feature.</summary>
+/// <summary>The state that the requests of a connection share. Kestrel passes it to them as a feature.</summary>
 internal sealed class ClientConnection(ListenerKind kind, RemoteClient peer)
 {
     public ListenerKind Kind => kind;

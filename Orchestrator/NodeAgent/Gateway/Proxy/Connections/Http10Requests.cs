@@ -65,14 +65,14 @@ internal sealed class Http10Requests(ProxyLimits limits, TimeProvider time)
         var input = connection.Transport.Input;
         var closing = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
 
-        // As in Kestrel, the time for the headers begins with their first byte.
+        // As in Kestrel, the header timeout starts with the first byte.
         using var limit = new CancellationTokenSource(limits.KeepAliveTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(
             limit.Token, closing.ConnectionClosedRequested);
         long scanned = 0;
         for (var isFirst = true; ; isFirst = false)
         {
-            var read = await input.ReadAsync(either.Token);
+            var read = await input.ReadAsync(linked.Token);
             var buffer = read.Buffer;
             var kind = Scan(buffer, ref scanned);
             if (kind != Head.Incomplete || read.IsCompleted || buffer.Length > MaxHeadBytes)

@@ -15,7 +15,7 @@ internal sealed class RemoteClient
 
     public string Text { get; }
 
-    /// <summary>What limits count by. One IPv6 client controls a whole /64 prefix.</summary>
+    /// <summary>The key for per-client limits. One IPv6 client controls a whole /64 prefix.</summary>
     public string Key => field ??= Address.AddressFamily == AddressFamily.InterNetwork
         ? Text
         : Convert.ToHexString(Address.GetAddressBytes(), 0, 8);
@@ -24,6 +24,6 @@ internal sealed class RemoteClient
     public static RemoteClient? Parse(ReadOnlySpan<char> text) =>
         IPEndPoint.TryParse(text, out var endpoint) ? new RemoteClient(endpoint.Address) : null;
 
-    /// <summary>A dual-stack listener reports IPv4 addresses as <c>::ffff:a.b.c.d</c>.</summary>
+    /// <summary>Unmaps the <c>::ffff:a.b.c.d</c> form in which a dual-stack listener reports IPv4 addresses.</summary>
     public static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 }

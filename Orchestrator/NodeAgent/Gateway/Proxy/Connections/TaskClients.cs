@@ -7,8 +7,8 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 internal sealed record TaskOrigin(IPAddress Address, IPAddress Node);
 
 /// <summary>
-/// Applies allow-lists. Overlay networks use the same private ranges as offices and VPNs, so a task's address alone
-/// proves nothing. Pure.
+/// Applies IP allow-lists. Overlay networks use the same private ranges as offices and VPNs, so a task's address alone
+/// proves nothing. A site is a service with a domain. Pure.
 /// </summary>
 internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
 {
@@ -21,14 +21,14 @@ internal sealed class TaskClients(ImmutableArray<ProxyNetwork> networks)
     /// <inheritdoc cref="ProxyNetwork.IsUplink"/>
     public bool IsUplink(IPAddress address) => _uplink.Contains(address);
 
-    /// <param name="client">the peer's address, or the one that a trusted proxy has named</param>
+    /// <param name="client">the peer's address, or the one that a trusted proxy has reported</param>
     /// <param name="task">null for a connection from outside</param>
     public bool Admits(AddressRanges allowed, IPAddress client, TaskOrigin? task, ProxyService site) =>
         allowed.Contains(client) && (task is null || AdmitsTask(allowed, client, task, site));
 
     private bool AdmitsTask(AddressRanges allowed, IPAddress client, TaskOrigin task, ProxyService site)
     {
-        var network = _networks.Where(one => one.Subnets.Contains(task.Address)).Select(one => one.Network)
+        var network = _networks.Where(pair => pair.Subnets.Contains(task.Address)).Select(pair => pair.Network)
             .FirstOrDefault();
         if (network?.Sites.Contains(site.Id) == true)
             return true;

@@ -9,14 +9,14 @@ internal sealed class MeshAliasTarget(MeshAlias alias, ImmutableArray<Upstream> 
 
     public MeshAlias Alias => alias;
 
-    /// <summary>Each service gets requests in proportion to its ready tasks. Without any, one is woken.</summary>
+    /// <summary>Weights services by their ready tasks. If none has any, prefers one that queues requests.</summary>
     public Upstream Choose(string client)
     {
         var tasks = 0;
         foreach (var upstream in upstreams)
             tasks += upstream.Service.Tasks.Length;
-        var turn = alias.BySource ? StableHash.Of(client) : Interlocked.Increment(ref _requests);
-        var index = (int)(turn % (ulong)Math.Max(tasks, 1));
+        var ticket = alias.BySource ? StableHash.Of(client) : Interlocked.Increment(ref _requests);
+        var index = (int)(ticket % (ulong)Math.Max(tasks, 1));
         foreach (var upstream in upstreams)
             if ((index -= upstream.Service.Tasks.Length) < 0)
                 return upstream;

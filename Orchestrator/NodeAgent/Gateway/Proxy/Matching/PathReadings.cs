@@ -3,10 +3,10 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 /// <summary>
-/// Covers the ways in which servers read a path. They may decode it repeatedly, ignore case, split it at backslashes,
-/// drop parameters, blanks and final dots, or take the segment after <c>//</c> for a host. Pure.
+/// Models every reading (interpretation) that a server may give a path. Servers may decode it repeatedly, ignore case,
+/// split at backslashes, drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.
 /// </summary>
-/// <param name="segments">folded, and not empty</param>
+/// <param name="segments">the normalized segments, none of them empty</param>
 /// <param name="certain">the number of leading segments whose position is the same in every reading</param>
 internal sealed class PathReadings(List<string> segments, int certain)
 {
@@ -40,7 +40,7 @@ internal sealed class PathReadings(List<string> segments, int certain)
     public static string[] SegmentsOf(string prefix) =>
         [.. prefix.Split('/').Select(part => Fold(part).TrimEnd('.')).Where(name => name.Length > 0)];
 
-    /// <summary>After the certain segments, a reading may skip any segment.</summary>
+    /// <summary>Whether some reading has the prefix. After the certain segments, it may skip any segment.</summary>
     /// <param name="prefix">see <see cref="SegmentsOf"/></param>
     public bool MayStartWith(string[] prefix)
     {

@@ -20,7 +20,7 @@ internal sealed class RouteRules(GatewayPolicy policy, ImmutableArray<GatewayPag
 
     public bool RequiresLogin => Logins is not null || ForwardLogins is not null;
 
-    /// <summary>Whether these rules make every check that the other ones make.</summary>
+    /// <summary>Whether these rules perform every check that the other rules perform.</summary>
     public bool Includes(RouteRules other) =>
         (other.Logins is null || other.Logins == Logins)
         && (other.ForwardLogins is null || other.Policy.ForwardAuth!.Url == policy.ForwardAuth?.Url)

@@ -3,8 +3,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 /// <summary>
-/// The rules for the paths of one service on one host. All paths lead to the same tasks, and servers differ in how they
-/// read a path. A request must therefore pass the checks of every scope that a task could take it to be in.
+/// The scopes (rules for a path prefix) of one service on one host. All paths lead to the same tasks, and servers parse
+/// paths differently. A request must therefore pass the checks of every scope that a task could consider it to be in.
 /// </summary>
 /// <param name="scopes">one of them has an empty path</param>
 internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> scopes)
@@ -15,7 +15,7 @@ internal sealed class ScopeTable(IEnumerable<(string Path, RouteRules Rules)> sc
             .Select(scope => new Scope(scope.Path, PathReadings.SegmentsOf(scope.Path), scope.Rules)),
     ];
 
-    /// <returns>null if the path has a dot segment, or if no single scope makes all the necessary checks</returns>
+    /// <returns>null if the path has a dot segment, or if no single scope performs all the necessary checks</returns>
     public RouteRules? Find(string target)
     {
         // An authentication service may have rules for paths too.

@@ -8,11 +8,11 @@ internal sealed class RouteFailures(TimeProvider time)
 {
     private const int Threshold = 5;
 
-    /// <summary>Without further requests, nothing would ever show that the route works again.</summary>
+    /// <summary>Failures expire, because a route without further requests would otherwise stay failing.</summary>
     private static readonly TimeSpan Expiry = TimeSpan.FromMinutes(10);
 
-    /// <summary>A client that leaves without a response after this long has timed out.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    /// <summary>A client that disconnects without a response after this long counts as a timeout.</summary>
+    private static readonly TimeSpan ClientTimeout = TimeSpan.FromSeconds(3);
 
     private ImmutableDictionary<string, Streak> _streaks = ImmutableDictionary<string, Streak>.Empty;
 
@@ -26,7 +26,7 @@ internal sealed class RouteFailures(TimeProvider time)
         var hasLeft = status == LocalReply.ClientLeft.Status;
         // These two statuses reject one request, such as a scanner's.
         if (status is StatusCodes.Status501NotImplemented or StatusCodes.Status505HttpVersionNotsupported
-            || (hasLeft && duration < Patience))
+            || (hasLeft && duration < ClientTimeout))
             return;
         if (hasLeft || status >= StatusCodes.Status500InternalServerError)
             ImmutableInterlocked.AddOrUpdate(

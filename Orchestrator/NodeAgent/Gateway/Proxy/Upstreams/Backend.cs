@@ -19,7 +19,7 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     /// </summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMilliseconds(900);
 
-    /// <summary>The lease of a suspension: by then, a node that has lost the managers resumes the task.</summary>
+    /// <summary>A task that is suspended, as for a backup, resumes by then even without the managers.</summary>
     private static readonly TimeSpan SuspensionLease = TimeSpan.FromSeconds(30);
 
     private readonly long _addedAt = time.GetTimestamp();
@@ -111,11 +111,11 @@ internal sealed class Backend(TaskId id, IPAddress address, IPAddress? source, T
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(ConnectTimeout, time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);
         try
         {
             var task = new IPEndPoint(address, context.DnsEndPoint.Port);
-            return await ProxySockets.ConnectAsync(task, source, either.Token);
+            return await ProxySockets.ConnectAsync(task, source, linked.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

@@ -1,7 +1,7 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
 /// <summary>Ejects one task after consecutive failures, and admits a trial request after each ejection time.</summary>
-/// <param name="frequency">of the timestamps, per second</param>
+/// <param name="frequency">timestamp ticks per second</param>
 internal sealed class CircuitBreaker(long frequency)
 {
     private int _failures;

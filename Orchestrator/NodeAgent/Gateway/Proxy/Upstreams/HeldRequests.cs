@@ -1,9 +1,11 @@
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>Limits the requests that a proxy holds, and collects the services that need a task.</summary>
+/// <summary>
+/// Limits held requests (those that wait for a ready task), and collects the demand: the services that need a task.
+/// </summary>
 internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
 {
-    /// <summary>A report may be lost with a session or a leader, and nothing acknowledges it.</summary>
+    /// <summary>Demand is repeated, because a report is not acknowledged and may be lost in a failover.</summary>
     public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
@@ -25,7 +27,7 @@ internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
             var fits = own.Count < policy.MaxRequests && _count < limits.HeldRequests
                 && own.Bytes + bytes <= limits.HeldBodyBytes / 2 && _bytes + bytes <= limits.HeldBodyBytes;
 
-            // Also after a refusal: the requests of other services must not keep this one at zero.
+            // Even if the request is refused: other services' requests must not keep this service scaled to zero.
             if (own.Count == 0)
                 Announce(service);
             if (!fits)
@@ -57,7 +59,7 @@ internal sealed class HeldRequests(ProxyLimits limits, TimeProvider time)
         _changed.Set();
     }
 
-    /// <summary>Completes after an announcement, and periodically while requests are held. For one caller.</summary>
+    /// <summary>Completes after an announcement, and periodically while requests are held. Single consumer.</summary>
     /// <returns>the services that were announced since the last call or have held requests; never empty</returns>
     public async Task<ImmutableArray<ServiceId>> NextDemandAsync(CancellationToken ct)
     {

@@ -18,7 +18,7 @@ internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
 
     public bool HasExpired => _source.IsCancellationRequested;
 
-    /// <summary>Stays as it was when the deadline expired.</summary>
+    /// <summary>Keeps its value once the deadline has expired.</summary>
     public bool WaitsForClient { get; private set; }
 
     /// <summary>The response has begun, so only an outage can make the deadline expire.</summary>
@@ -46,7 +46,7 @@ internal sealed class RequestDeadline(TimeSpan clientTimeout, TimeProvider time)
         }
     }
 
-    /// <summary>Ends a response that could go on for ever, <paramref name="grace"/> into an outage.</summary>
+    /// <summary>Ends a possibly endless response <paramref name="grace"/> after the service loses its tasks.</summary>
     public void BeginStream(TimeSpan grace, CancellationToken outage)
     {
         (_streamGrace, IsStreaming) = (grace, true);

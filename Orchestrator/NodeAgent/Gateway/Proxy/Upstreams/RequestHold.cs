@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>A request that waits for a task. It keeps its place in the limits until its response begins.</summary>
+/// <summary>A held request: it waits for a ready task, and counts toward limits until its response begins.</summary>
 internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequests held, TimeSpan timeout, long bytes)
 {
     /// <summary>
@@ -10,13 +10,13 @@ internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequ
     /// </summary>
     public const int MaxBufferedBytes = 768 * 1024;
 
-    /// <summary>Between connections to a task that does not listen yet.</summary>
+    /// <summary>The pause between connection attempts to a task that does not listen yet.</summary>
     public static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Lengthens the pause, so that a proxy tries at most 5,000 connections a second.</summary>
-    private static readonly TimeSpan PauseForEachOther = TimeSpan.FromMilliseconds(0.2);
+    /// <summary>Added for each other held request, so that a proxy tries at most 5,000 connections a second.</summary>
+    private static readonly TimeSpan PausePerRequest = TimeSpan.FromMilliseconds(0.2);
 
-    /// <summary>No new configuration announces that <see cref="Backend.IsSuspended"/> has expired.</summary>
+    /// <summary>Polling is needed, because no event signals that <see cref="Backend.IsSuspended"/> expired.</summary>
     private static readonly TimeSpan SuspensionPoll = TimeSpan.FromSeconds(1);
 
     private readonly long _began = exchange.Time.GetTimestamp();
@@ -39,25 +39,25 @@ internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequ
     }
 
     /// <param name="choose">receives the current timestamp</param>
-    /// <param name="wasRefused">the last connection has failed, so the present tasks are tried after a pause</param>
+    /// <param name="wasRefused">the last connection failed, so the current tasks are retried after a pause</param>
     /// <returns>the task for the next attempt, or null</returns>
     public async Task<Backend?> WaitAsync(Func<long, Backend?> choose, bool wasRefused)
     {
         var aborted = exchange.Http.RequestAborted;
-        for (var pauses = wasRefused; ; pauses = false)
+        for (var mustPause = wasRefused; ; mustPause = false)
         {
-            // Before the choice, so that a change in between is not missed.
+            // Read before the choice, so that a change in between is not missed.
             var changed = upstream.NextChange;
             if (upstream.IsClosed || aborted.IsCancellationRequested)
                 return null;
-            if (!pauses && choose(exchange.Time.GetTimestamp()) is { } backend)
+            if (!mustPause && choose(exchange.Time.GetTimestamp()) is { } backend)
                 return backend;
             var left = timeout - exchange.Time.GetElapsedTime(_began);
             if (left <= TimeSpan.Zero)
                 return null;
             var pause = upstream.Service.Tasks.Any(task => task.IsSuspended) ? SuspensionPoll : left;
-            if (pauses)
-                pause = RetryPause + (PauseForEachOther * (held.Count - 1));
+            if (mustPause)
+                pause = RetryPause + (PausePerRequest * (held.Count - 1));
             await changed.WaitAsync(pause < left ? pause : left, exchange.Time, aborted)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -6,7 +6,7 @@ internal sealed class RetryBudget
     public const int Burst = 100;
     public const int RequestsPerRetry = 5;
 
-    /// <summary>In requests.</summary>
+    /// <summary>Each request adds 1, and each retry costs the requests per retry.</summary>
     private int _balance = Burst * RequestsPerRetry;
 
     public void CountRequest()

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>The cookie that names a browser's task. Its value is a hash, which reveals no address.</summary>
+/// <summary>The session affinity cookie. Its value is a hash of the task, which reveals no address.</summary>
 internal static class StickyCookies
 {
     /// <returns>the <see cref="Backend.Hash"/> in the request's cookie, or null</returns>
@@ -25,7 +25,7 @@ internal static class StickyCookies
         if (exchange.Route is not { Policy.StickyCookie: { Length: > 0 } name } route)
             return;
 
-        // The session returns from a substitute when its own task accepts connections again.
+        // The cookie is kept while its task exists, so the session returns to that task when it recovers.
         if (Read(exchange) is { } hash && (hash == backend.Hash || exchange.Upstream!.Pool.Contains(hash)))
             return;
         var path = route.Spec.Path.Length > 0 ? route.Spec.Path : "/";

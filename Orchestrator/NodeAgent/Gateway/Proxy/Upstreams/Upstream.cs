@@ -36,7 +36,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     /// <summary>The service has left the configuration.</summary>
     public bool IsClosed => _isClosed;
 
-    /// <summary>Cancelled when the last task has left the routes, and held requests wait for it to stop.</summary>
+    /// <summary>Cancelled when the last task has left the routes, and queued requests wait for it to stop.</summary>
     public CancellationToken Outage => _outage.Token;
 
     /// <summary>Completes with the next configuration.</summary>
@@ -60,9 +60,9 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
         var before = _pool;
         if (next.Tasks.Any(task => before.Find(task, source)?.Spec.HttpPort != task.HttpPort)
             || !next.Http.Routes.SequenceEqual(_service.Http.Routes))
-            Failures.Clear(); // they say nothing about a new task or port
+            Failures.Clear(); // earlier failures do not apply to a new task or port
 
-        // A request that finds no task must find the hold policy: it is set before the pool, and removed after it.
+        // A request that finds no task must find the hold (queueing) policy: set it before the pool, remove it after.
         if (next.Http.Hold is not null)
             _service = next;
         _pool = new BackendPool(
@@ -87,7 +87,7 @@ internal sealed class Upstream(ProxyService service, TimeProvider time)
     }
 
     /// <summary>Records a request.</summary>
-    /// <returns>whether it is the first one for <see cref="HoldPolicy.QuietTime"/></returns>
+    /// <returns>whether it is the first one after <see cref="HoldPolicy.QuietTime"/> without requests</returns>
     public bool EndsQuiet(long now) => Interlocked.Exchange(
         ref _quietAt, now + (long)(HoldPolicy.QuietTime.TotalSeconds * time.TimestampFrequency)) <= now;
 

@@ -4,7 +4,7 @@ namespace Orchestrator.Client.Commands.Imports.Planning;
 /// The state of both clusters, and which of their nodes are the same host. A unit is a stack, or a service outside a
 /// stack.
 /// </summary>
-internal sealed class ImportScene(OldSwarm old, NewCluster cluster)
+internal sealed class ImportState(OldSwarm old, NewCluster cluster)
 {
     private readonly Dictionary<string, NodeDto> _matches = Match(old, cluster);
 

@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Services;
 /// A fast path for the common case that a service needs no changes, as while its tasks start. It makes one pass over
 /// the tasks; a full reconciliation makes about ten.
 /// </summary>
-internal static class QuietService
+internal static class SteadyService
 {
     /// <summary>
     /// True if each slot has exactly one live task of the current template, no task's node is down or drained, and no

@@ -9,7 +9,7 @@ namespace Orchestrator.Control.Scheduling.Affinities;
 /// Reads placement expressions from swarmnet's labels and from classic Swarm's labels and environment entries.
 /// The labels hold JSON arrays of strings.
 /// </summary>
-public static class AffinityCarriers
+public static class PlacementLabels
 {
     private const string ClassicAffinities = "com.docker.swarm.affinities";
     private const string ClassicConstraints = "com.docker.swarm.constraints";
@@ -34,7 +34,7 @@ public static class AffinityCarriers
             .. OfEntries(spec, AffinityEntry),
         ];
 
-    /// <summary>Constraints that classic Swarm's labels and environment entries carry.</summary>
+    /// <summary>The constraints in classic Swarm's labels and environment entries.</summary>
     public static ImmutableArray<string> ConstraintsOf(ServiceSpec spec) =>
         HasConstraints(spec)
             ?
@@ -102,7 +102,7 @@ internal sealed record ParsedAffinities(ImmutableArray<Affinity> All, bool HasUn
 
     public static ParsedAffinities Of(ServiceSpec spec)
     {
-        var all = AffinityCarriers.AffinitiesOf(spec)
+        var all = PlacementLabels.AffinitiesOf(spec)
             .Select(text => Affinity.TryParse(text, out var affinity, out _) ? affinity : null).ToArray();
         return all.Length == 0 ? None : new([.. all.OfType<Affinity>()], all.Contains(null));
     }

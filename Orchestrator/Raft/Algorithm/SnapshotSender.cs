@@ -1,7 +1,7 @@
 namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>Sends a snapshot in chunks to peers whose next entry has been compacted.</summary>
-internal sealed class SnapshotSending(RaftState state, ProgressTable table)
+internal sealed class SnapshotSender(RaftState state, ProgressTable table)
 {
     /// <summary>Resends an unacknowledged chunk after an election timeout.</summary>
     public void Tick(ReplicationProgress progress)
@@ -44,25 +44,25 @@ internal sealed class SnapshotSending(RaftState state, ProgressTable table)
     {
         foreach (var progress in table.Members)
         {
-            if (progress.Silent < state.Options.ElectionTicks && HasThrough(progress) is { } has)
-                wanted = Math.Min(wanted, Math.Max(has, state.Log.Base.Index) + 1);
+            if (progress.Silent < state.Options.ElectionTicks && LastIndexOf(progress) is { } last)
+                wanted = Math.Min(wanted, Math.Max(last, state.Log.Base.Index) + 1);
         }
         return wanted;
     }
 
     public void Send(SnapshotRead read, ReadOnlyMemory<byte> bytes, long total, Membership membership)
     {
-        if (Waiting(read) is not { } progress)
+        if (PeerAwaiting(read) is not { } progress)
             return;
         progress.Cursor = progress.Cursor!.Value with { Awaits = SnapshotAwaits.Reply, Age = 0 };
         state.Outbox.Send(new Message.SnapshotChunk(
             state.Self, read.To, state.Term, read.Position, read.Offset, total, bytes) { Membership = membership });
     }
 
-    /// <returns>false: this leader cannot read its newest snapshot</returns>
+    /// <returns>false if this leader cannot read its newest snapshot</returns>
     public bool Unreadable(SnapshotRead read)
     {
-        if (Waiting(read) is not { } progress)
+        if (PeerAwaiting(read) is not { } progress)
             return true;
         progress.Cursor = null;
         return read.Position != state.Snapshot;
@@ -80,14 +80,14 @@ internal sealed class SnapshotSending(RaftState state, ProgressTable table)
     }
 
     /// <summary>The last index that the peer has or will have; null if its snapshot is not chosen yet.</summary>
-    private static ulong? HasThrough(ReplicationProgress progress) => progress.State switch
+    private static ulong? LastIndexOf(ReplicationProgress progress) => progress.State switch
     {
         ProgressState.Snapshot => progress.Cursor?.Position.Index,
         ProgressState.Probing => progress.Next - 1,
         ProgressState.Replicating => progress.Match,
     };
 
-    private ReplicationProgress? Waiting(SnapshotRead read) =>
+    private ReplicationProgress? PeerAwaiting(SnapshotRead read) =>
         table.Find(read.To) is { Cursor: { Awaits: SnapshotAwaits.Read } cursor } progress
             && cursor.Position == read.Position && cursor.Offset == read.Offset ? progress : null;
 }

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Orchestrator.Client.Commands.Services;
 
 /// <summary>Formats ports for lists.</summary>
-internal static class ShownPorts
+internal static class PortFormat
 {
     private const string Host = "host";
 

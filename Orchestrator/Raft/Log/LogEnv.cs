@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>A log's directory, disk, keys and size settings.</summary>
-internal sealed record LogHome
+internal sealed record LogEnv
 {
     public required string Directory { get; init; }
 
@@ -16,6 +16,6 @@ internal sealed record LogHome
     /// <summary>A new segment begins when the last one has this many bytes.</summary>
     public long SegmentBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>The preallocation step. Most small flushes take half the time if the file length stays.</summary>
+    /// <summary>The preallocation step. Most small flushes take half the time if the length does not change.</summary>
     public long ReserveBytes { get; init; } = 1024 * 1024;
 }

@@ -5,7 +5,7 @@ using Orchestrator.Raft.Log;
 namespace Orchestrator.Raft;
 
 /// <summary>Assembles a node from the contents of its directory.</summary>
-internal static class NodeOpening
+internal static class NodeOpener
 {
     /// <exception cref="LogException">the directory cannot be used</exception>
     public static NodeLoopContext Open(RaftNodeOptions options, RaftContext context)

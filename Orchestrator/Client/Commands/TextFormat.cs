@@ -3,7 +3,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands;
 
-internal static class ShownWords
+internal static class TextFormat
 {
     private const int ShortId = 12;
 

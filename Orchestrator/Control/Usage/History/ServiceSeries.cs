@@ -4,7 +4,7 @@ using Orchestrator.Core.Primitives.Collections;
 namespace Orchestrator.Control.Usage.History;
 
 /// <summary>Sums the usage samples of one service's tasks, and records deployments, scaling and OOM kills.</summary>
-internal sealed class ServiceTrack(ServiceId id)
+internal sealed class ServiceSeries(ServiceId id)
 {
     /// <summary>If a smaller share of the tasks is sampled, an extrapolated sum could mimic a change of load.</summary>
     private const double MinCoverage = 0.8;

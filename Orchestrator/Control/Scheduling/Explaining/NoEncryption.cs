@@ -6,12 +6,12 @@ namespace Orchestrator.Control.Scheduling.Explaining;
 /// Nodes that cannot encrypt traffic. Tasks on encrypted networks stay pending while there is one.
 /// Down nodes are ignored, since they carry no traffic.
 /// </summary>
-public static class OpenNodes
+public static class NoEncryption
 {
     public const string Remedy = "on those nodes, install this version of swarmnet and the wireguard-tools package, "
         + "load the kernel module (modprobe wireguard) and restart swarmnet; or remove those nodes from the cluster";
 
-    /// <summary>Further nodes are only counted.</summary>
+    /// <summary>Limits the node names in a message; further nodes are only counted.</summary>
     private const int MaxNamed = 3;
 
     public static ImmutableArray<Node> Of(StateSnapshot state) =>

@@ -3,7 +3,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft;
 
 /// <summary>Begins and ends this member's periods of leadership. Used by the node's loop only.</summary>
-internal sealed class LeadershipKeeper
+internal sealed class LeadershipTracker
 {
     private readonly List<Task> _endings = [];
 
@@ -20,9 +20,9 @@ internal sealed class LeadershipKeeper
     /// <summary>Ends the leadership if the core is no longer the leader of that term.</summary>
     public void Check(RaftCore core)
     {
-        if (Current is not { } held || (core.Role == RaftRole.Leader && core.Term == held.Term))
+        if (Current is not { } current || (core.Role == RaftRole.Leader && core.Term == current.Term))
             return;
-        held.EndReason = core.LastStepDown switch
+        current.EndReason = core.LastStepDown switch
         {
             StepDownCause.HigherTerm => "another manager has started an election",
             StepDownCause.NoQuorum => "a quorum of managers has not responded",
@@ -36,19 +36,19 @@ internal sealed class LeadershipKeeper
 
     public void End()
     {
-        if (Current is not { } held)
+        if (Current is not { } current)
             return;
         Current = null;
         _endings.RemoveAll(ending => ending.IsCompleted);
-        _endings.Add(EndAsync(held));
+        _endings.Add(EndAsync(current));
     }
 
     /// <summary>Completes when the cancellation callbacks of all ended leaderships have run.</summary>
     public Task EndedAsync() => Task.WhenAll(_endings);
 
-    private static async Task EndAsync(Leadership held)
+    private static async Task EndAsync(Leadership current)
     {
-        await held.EndAsync();
-        held.Dispose();
+        await current.EndAsync();
+        current.Dispose();
     }
 }

@@ -7,7 +7,7 @@ namespace Orchestrator.NodeAgent.Traffic;
 /// <param name="skipsFirst">
 /// set if proxies predate this object: Prometheus would read their old counts as an increase after a daemon restart
 /// </param>
-internal sealed class TrafficLedger(bool skipsFirst)
+internal sealed class TrafficAccumulator(bool skipsFirst)
 {
     public static readonly TimeSpan MaxWindow = TimeSpan.FromSeconds(30);
 

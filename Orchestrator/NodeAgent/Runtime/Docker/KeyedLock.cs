@@ -1,14 +1,14 @@
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>An async lock per key. An entry exists only while its lock is held or awaited.</summary>
-internal sealed class KeyedGate
+internal sealed class KeyedLock
 {
     private readonly Dictionary<string, KeyQueue> _entries = new(StringComparer.Ordinal);
 
     /// <summary>Acquires the key's lock. Dispose the result to release it.</summary>
     public async Task<Pass> EnterAsync(string key, CancellationToken ct)
     {
-        var entry = Hold(key);
+        var entry = AddHolder(key);
         try
         {
             await entry.Turn.WaitAsync(ct);
@@ -21,7 +21,7 @@ internal sealed class KeyedGate
         return new Pass(this, key, entry);
     }
 
-    private KeyQueue Hold(string key)
+    private KeyQueue AddHolder(string key)
     {
         lock (_entries)
         {
@@ -52,7 +52,7 @@ internal sealed class KeyedGate
         public object? Left { get; set; }
     }
 
-    internal sealed class Pass(KeyedGate gate, string key, KeyQueue entry) : IDisposable
+    internal sealed class Pass(KeyedLock gate, string key, KeyQueue entry) : IDisposable
     {
         /// <summary>A value that the lock holder leaves for the waiters.</summary>
         public object? Left

@@ -12,17 +12,17 @@ internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSen
 }
 
 /// <summary>
-/// Delivers to one webhook while this manager is the leader. Each turn sends a batch of events and stores the progress
-/// once. This keeps Raft entries few, and limits the duplicates that a new leader sends.
+/// Delivers to one webhook while this manager is the leader. It sends events in batches, and stores the progress once
+/// per batch. This keeps Raft entries few, and limits the duplicates that a new leader sends.
 /// </summary>
-internal sealed class HookLine(HookContext context) : IAsyncDisposable
+internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
 {
-    private const int MaxEventsPerTurn = 100;
+    private const int MaxBatchSize = 100;
 
-    private static readonly TimeSpan MaxTurnDuration = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxBatchTime = TimeSpan.FromSeconds(1);
 
     /// <summary>The retry delay after a failed write.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly HookChannel _channel = new(context);
     private Hook? _hook;
@@ -30,7 +30,7 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
     private HookProbing _probing;
     private bool _isUnwritten;
 
-    /// <summary>When the next turn is due even without new events; null: never.</summary>
+    /// <summary>When the next batch is due even without new events; null: never.</summary>
     public DateTimeOffset? Due { get; private set; }
 
     public bool HasWork(Hook stored, StateSnapshot state) => _hook?.Meta.Version != stored.Meta.Version
@@ -54,16 +54,16 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
             if (step.Send is not { } send)
                 break;
             Due = context.Time.GetUtcNow();
-            var isOver = sent >= MaxEventsPerTurn || context.Time.GetElapsedTime(begin) > MaxTurnDuration;
+            var isOver = sent >= MaxBatchSize || context.Time.GetElapsedTime(begin) > MaxBatchTime;
             if (isOver && send.Reason != HookReason.Probe) // a probe belongs to the retry before it
                 break;
             await SendAsync(plan, send, state.Cluster!.Id, ct);
         }
-        if (_isUnwritten || plan.IsFarBehind(stored.Progress))
+        if (_isUnwritten || plan.LagsTooFar(stored.Progress))
             await WriteAsync(_hook, ct);
     }
 
-    /// <summary>Must not be called during a turn.</summary>
+    /// <summary>Must not be called during a batch.</summary>
     public ValueTask DisposeAsync() => _channel.DisposeAsync();
 
     private async Task SendAsync(HookPlan plan, HookSend send, ClusterId cluster, CancellationToken ct)
@@ -87,7 +87,7 @@ internal sealed class HookLine(HookContext context) : IAsyncDisposable
         }
         catch (ProposalException e) when (e.Failure != ProposalFailure.ShuttingDown)
         {
-            Due = context.Time.GetUtcNow() + Pause;
+            Due = context.Time.GetUtcNow() + RetryDelay;
         }
     }
 }

@@ -3,17 +3,17 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Stacks.Planning;
 
 /// <summary>Selects the services to deploy: those with an enabled profile, and those without a profile.</summary>
-internal sealed class ServiceChoice
+internal sealed class ServiceSelection
 {
     private const string Profiles = "profiles";
     private const string AllProfiles = "*";
 
     private readonly Dictionary<string, ImmutableArray<string>> _profiles = new(StringComparer.Ordinal);
-    private readonly OrderedDictionary<string, Section> _wanted = new(StringComparer.Ordinal);
+    private readonly OrderedDictionary<string, Section> _enabled = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Section> _disabled = new(StringComparer.Ordinal);
     private readonly List<PodMember> _members = [];
 
-    public ServiceChoice(Section root, ImmutableArray<string> profiles)
+    public ServiceSelection(Section root, ImmutableArray<string> profiles)
     {
         if (!root.Has("services"))
             root.Problems.Error(root.Place, "no services are defined: add a top-level \"services\" section");
@@ -25,7 +25,7 @@ internal sealed class ServiceChoice
             else if (PodMember.Read(key, service) is { } member)
                 _members.Add(member);
             else
-                _wanted[key] = service;
+                _enabled[key] = service;
         }
         // The containers of a service whose profile is not enabled are left out with it.
         foreach (var member in _members.Where(member => member.Owner.Length > 0))
@@ -46,9 +46,9 @@ internal sealed class ServiceChoice
     /// <returns>null unless the service is an init container or sidecar</returns>
     public string? OwnerOf(string key) => _members.Find(member => member.Key == key)?.Owner;
 
-    public IReadOnlyDictionary<string, Section> Wanted => _wanted;
+    public IReadOnlyDictionary<string, Section> Wanted => _enabled;
 
-    /// <summary>Those whose profiles are not enabled.</summary>
+    /// <summary>The services whose profiles are not enabled.</summary>
     public IReadOnlyDictionary<string, Section> Disabled => _disabled;
 
     /// <summary>Also true for a service whose profile is not enabled.</summary>
@@ -57,7 +57,7 @@ internal sealed class ServiceChoice
     /// <returns>why another service cannot refer to this one; null if it can</returns>
     public string? ProblemOf(string key)
     {
-        if (_wanted.ContainsKey(key))
+        if (_enabled.ContainsKey(key))
             return null;
         if (OwnerOf(key) is { } owner)
             return $"{key} is not a service of its own, but a container in the tasks of {Shown.Short(owner)}";

@@ -3,7 +3,7 @@ using Orchestrator.Control.Certificates;
 namespace Orchestrator.Manager.Api.Certificates;
 
 /// <summary>The names of sources and states in the API and in metrics.</summary>
-internal static class CertificateWords
+internal static class CertificateEnums
 {
     public static string Of(CertificateSource source) => source switch
     {

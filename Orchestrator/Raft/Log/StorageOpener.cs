@@ -6,7 +6,7 @@ using Orchestrator.Raft.Algorithm;
 namespace Orchestrator.Raft.Log;
 
 /// <summary>Opens or creates a member's directory.</summary>
-internal sealed class StorageOpening
+internal sealed class StorageOpener
 {
     private readonly RaftStorageOptions _options;
     private readonly ILogDisk _disk;
@@ -14,7 +14,7 @@ internal sealed class StorageOpening
     private readonly string _directory;
     private readonly MemberFile _memberFile;
 
-    public StorageOpening(RaftStorageOptions options, ILogDisk disk, Action<Span<byte>> random)
+    public StorageOpener(RaftStorageOptions options, ILogDisk disk, Action<Span<byte>> random)
     {
         _options = options;
         _disk = disk;
@@ -31,14 +31,14 @@ internal sealed class StorageOpening
     public OpenedStorage Run(ILogger logger)
     {
         LogDirectory.Create(_disk, _directory);
-        var held = DirectoryLock.Acquire(_directory);
+        var dirLock = DirectoryLock.Acquire(_directory);
         try
         {
-            return Recover(held, logger);
+            return Recover(dirLock, logger);
         }
         catch
         {
-            held.Dispose();
+            dirLock.Dispose();
             throw;
         }
     }
@@ -46,7 +46,7 @@ internal sealed class StorageOpening
     public void Create(StoredSnapshot snapshot)
     {
         LogDirectory.Create(_disk, _directory);
-        using var held = DirectoryLock.Acquire(_directory);
+        using var dirLock = DirectoryLock.Acquire(_directory);
         if (Directory.EnumerateFiles(_directory).Any(path => Path.GetFileName(path) != DataFiles.Lock))
             throw new LogException(LogFailure.InUse, $"{_directory} contains files of another Raft log. Nothing was "
                 + "changed. Specify a directory that is empty or does not exist.");
@@ -55,7 +55,7 @@ internal sealed class StorageOpening
         _memberFile.Save(NewMember with { HardState = new HardState(snapshot.Position.Term, MemberId.None) });
     }
 
-    private OpenedStorage Recover(DirectoryLock held, ILogger logger)
+    private OpenedStorage Recover(DirectoryLock dirLock, ILogger logger)
     {
         LogDirectory.Clean(_disk, _directory);
         var loaded = LoadMember();
@@ -75,7 +75,7 @@ internal sealed class StorageOpening
         var context = new StorageContext
         {
             Home = home,
-            Lock = held,
+            Lock = dirLock,
             MemberFile = _memberFile,
             Member = member,
             Snapshots = snapshots,
@@ -108,7 +108,7 @@ internal sealed class StorageOpening
         return loaded;
     }
 
-    private LogHome Home(bool mayCreateKeys, ILogger logger) => new()
+    private LogEnv Home(bool mayCreateKeys, ILogger logger) => new()
     {
         Directory = _directory,
         Disk = _disk,
@@ -121,7 +121,7 @@ internal sealed class StorageOpening
 
 internal sealed record StorageContext
 {
-    public required LogHome Home { get; init; }
+    public required LogEnv Home { get; init; }
     public required DirectoryLock Lock { get; init; }
     public required MemberFile MemberFile { get; init; }
     public required StoredMember Member { get; init; }

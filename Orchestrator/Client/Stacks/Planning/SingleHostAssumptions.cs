@@ -3,9 +3,8 @@ using Orchestrator.Client.Stacks.Reading;
 
 namespace Orchestrator.Client.Stacks.Planning;
 
-/// <summary>Warns about settings that work under Docker Compose only because it has one host, and keeps containers.
-/// </summary>
-internal static class SingleHostHabits
+/// <summary>Warns of settings that rely on Docker Compose's single host and long-lived containers.</summary>
+internal static class SingleHostAssumptions
 {
     public static void Warn(
         ImmutableArray<PlannedService> services, ImmutableArray<PlannedNetwork> networks, ProblemList problems)
@@ -34,14 +33,14 @@ internal static class SingleHostHabits
         .Any(mount => mount is { ReadOnly: false, Source: "/var/run/docker.sock" or "/run/docker.sock" });
 
     private static bool IsOnlyOn(PlannedService service, List<string> networks) =>
-        service.Spec.TaskTemplate!.Networks is [_, ..] joined && joined.All(one => networks.Contains(one.Target!));
+        service.Spec.TaskTemplate!.Networks is [_, ..] joined && joined.All(first => networks.Contains(first.Target!));
 
     private static bool IsOnLoopback(PortConfigDto port) =>
         IPAddress.TryParse(port.HostIp, out var address) && IPAddress.IsLoopback(address);
 
-    private static bool HaveSameConstraints(PlannedService one, PlannedService other) =>
-        one.Spec.TaskTemplate!.Placement?.Constraints is [_, ..] own
-        && own.ToHashSet().SetEquals(other.Spec.TaskTemplate!.Placement?.Constraints ?? []);
+    private static bool HaveSameConstraints(PlannedService first, PlannedService other) =>
+        first.Spec.TaskTemplate!.Placement?.Constraints is [_, ..] constraints
+        && constraints.ToHashSet().SetEquals(other.Spec.TaskTemplate!.Placement?.Constraints ?? []);
 
     private static bool KeepsDataByHostname(PlannedService service) =>
         service.Spec.TaskTemplate!.ContainerSpec is { Hostname: null or "", Mounts: [_, ..] } container

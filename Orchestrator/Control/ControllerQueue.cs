@@ -6,7 +6,7 @@ namespace Orchestrator.Control;
 /// The work queue of one controller. The caller supplies the time from a monotonic clock, and reports the outcome of
 /// each decision.
 /// </summary>
-internal sealed class ControllerAgenda(IController controller, Func<double> chance)
+internal sealed class ControllerQueue(IController controller, Func<double> chance)
 {
     /// <summary>Caps each wait: timers are limited to a few weeks, and the wall clock may be changed.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
@@ -15,7 +15,7 @@ internal sealed class ControllerAgenda(IController controller, Func<double> chan
     private static readonly Backoff Retry = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(10));
 
     private readonly WorkQueue<string> _queue = new();
-    private readonly Dictionary<string, int> _refusals = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _rejections = new(StringComparer.Ordinal);
     private StateSnapshot _before = StateSnapshot.Empty;
 
     /// <summary>When the next key is due without any state change; null if none is queued.</summary>
@@ -56,10 +56,10 @@ internal sealed class ControllerAgenda(IController controller, Func<double> chan
     public void Settle(IReadOnlyList<string> decided, IReadOnlyList<string> refused, DateTimeOffset now)
     {
         foreach (var key in decided.Except(refused, StringComparer.Ordinal))
-            _refusals.Remove(key);
+            _rejections.Remove(key);
         foreach (var key in refused)
         {
-            var consecutive = _refusals[key] = _refusals.GetValueOrDefault(key) + 1;
+            var consecutive = _rejections[key] = _rejections.GetValueOrDefault(key) + 1;
             _queue.Add(key, DueAt(Retry.Delay(consecutive, chance()), now));
         }
     }

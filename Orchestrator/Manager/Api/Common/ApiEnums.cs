@@ -1,21 +1,21 @@
 namespace Orchestrator.Manager.Api.Common;
 
 /// <summary>Converts between the model's enums and their API strings.</summary>
-internal static class ApiWords
+internal static class ApiEnums
 {
-    public static NodeRole Role(string? word) => word switch
+    public static NodeRole Role(string? value) => value switch
     {
         "worker" => NodeRole.Worker,
         "manager" => NodeRole.Manager,
-        _ => throw ApiException.Bad($"invalid Role: \"{word}\""),
+        _ => throw ApiException.Bad($"invalid Role: \"{value}\""),
     };
 
-    public static Availability AvailabilityOf(string? word) => word switch
+    public static Availability AvailabilityOf(string? value) => value switch
     {
         "active" => Availability.Active,
         "pause" => Availability.Pause,
         "drain" => Availability.Drain,
-        _ => throw ApiException.Bad($"invalid Availability: \"{word}\""),
+        _ => throw ApiException.Bad($"invalid Availability: \"{value}\""),
     };
 
     public static string Of(SchedulingStrategy strategy) => strategy switch
@@ -41,13 +41,13 @@ internal static class ApiWords
         FailureAction.Rollback => "rollback",
     };
 
-    public static FailureAction? FailureActionOf(string? word, string field) => word switch
+    public static FailureAction? FailureActionOf(string? value, string field) => value switch
     {
         null or "" => null,
         "pause" => FailureAction.Pause,
         "continue" => FailureAction.Continue,
         "rollback" => FailureAction.Rollback,
-        _ => throw Unknown(field, word, "pause, continue, rollback"),
+        _ => throw Unknown(field, value, "pause, continue, rollback"),
     };
 
     public static string Of(UpdateOrder order) => order switch
@@ -56,12 +56,12 @@ internal static class ApiWords
         UpdateOrder.StartFirst => "start-first",
     };
 
-    public static UpdateOrder? OrderOf(string? word, string field) => word switch
+    public static UpdateOrder? OrderOf(string? value, string field) => value switch
     {
         null or "" => null,
         "stop-first" => UpdateOrder.StopFirst,
         "start-first" => UpdateOrder.StartFirst,
-        _ => throw Unknown(field, word, "stop-first, start-first"),
+        _ => throw Unknown(field, value, "stop-first, start-first"),
     };
 
     public static string Of(RestartCondition condition) => condition switch
@@ -71,13 +71,13 @@ internal static class ApiWords
         RestartCondition.None => "none",
     };
 
-    public static RestartCondition? ConditionOf(string? word, string field) => word switch
+    public static RestartCondition? ConditionOf(string? value, string field) => value switch
     {
         null or "" => null,
         "any" => RestartCondition.Any,
         "on-failure" => RestartCondition.OnFailure,
         "none" => RestartCondition.None,
-        _ => throw Unknown(field, word, "any, on-failure, none"),
+        _ => throw Unknown(field, value, "any, on-failure, none"),
     };
 
     public static string Of(EndpointMode mode) => mode switch
@@ -86,12 +86,12 @@ internal static class ApiWords
         EndpointMode.DnsRoundRobin => "dnsrr",
     };
 
-    public static EndpointMode? EndpointModeOf(string? word, string field) => word switch
+    public static EndpointMode? EndpointModeOf(string? value, string field) => value switch
     {
         null or "" => null,
         "vip" => EndpointMode.VirtualIp,
         "dnsrr" => EndpointMode.DnsRoundRobin,
-        _ => throw Unknown(field, word, "vip, dnsrr"),
+        _ => throw Unknown(field, value, "vip, dnsrr"),
     };
 
     public static string Of(PortProtocol protocol) => protocol switch
@@ -101,12 +101,12 @@ internal static class ApiWords
         PortProtocol.Sctp => "sctp",
     };
 
-    public static PortProtocol ProtocolOf(string? word, string field) => word switch
+    public static PortProtocol ProtocolOf(string? value, string field) => value switch
     {
         null or "" or "tcp" => PortProtocol.Tcp,
         "udp" => PortProtocol.Udp,
         "sctp" => PortProtocol.Sctp,
-        _ => throw Unknown(field, word, "tcp, udp, sctp"),
+        _ => throw Unknown(field, value, "tcp, udp, sctp"),
     };
 
     public static string Of(PublishMode mode) => mode switch
@@ -115,12 +115,12 @@ internal static class ApiWords
         PublishMode.Host => "host",
     };
 
-    public static PublishMode PublishModeOf(string? word, string field) => word switch
+    public static PublishMode PublishModeOf(string? value, string field) => value switch
     {
         // Many stack files use "overlay", which Docker treats as the default mode.
         null or "" or "ingress" or "overlay" => PublishMode.Ingress,
         "host" => PublishMode.Host,
-        _ => throw Unknown(field, word, "ingress, host"),
+        _ => throw Unknown(field, value, "ingress, host"),
     };
 
     public static string Of(MountType type) => type switch
@@ -130,16 +130,16 @@ internal static class ApiWords
         MountType.Tmpfs => "tmpfs",
     };
 
-    public static MountType MountTypeOf(string? word, string field) => word switch
+    public static MountType MountTypeOf(string? value, string field) => value switch
     {
         "bind" => MountType.Bind,
         "volume" => MountType.Volume,
         "tmpfs" => MountType.Tmpfs,
         "npipe" or "cluster" or "image" => throw ApiException.NotImplemented(
-            $"{field}: mounts of type {word} are not available: use bind, volume or tmpfs"),
-        _ => throw Unknown(field, word, "bind, volume, tmpfs"),
+            $"{field}: mounts of type {value} are not available: use bind, volume or tmpfs"),
+        _ => throw Unknown(field, value, "bind, volume, tmpfs"),
     };
 
-    private static ApiException Unknown(string field, string? word, string known) =>
-        ApiException.Bad($"{field}: unknown value '{word}', expected one of {known}");
+    private static ApiException Unknown(string field, string? value, string known) =>
+        ApiException.Bad($"{field}: unknown value '{value}', expected one of {known}");
 }

@@ -6,13 +6,13 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>Resolves affinities and sharing dependencies against the state and this run's placements.</summary>
-internal sealed class Neighbours
+internal sealed class Colocation
 {
     private readonly StateSnapshot _state;
     private readonly CandidateTable _table;
     private readonly Dictionary<string, AffinityIndex> _affinities = new(StringComparer.Ordinal);
 
-    public Neighbours(StateSnapshot state, CandidateTable table)
+    public Colocation(StateSnapshot state, CandidateTable table)
     {
         (_state, _table) = (state, table);
     }
@@ -24,7 +24,7 @@ internal sealed class Neighbours
     public GroupDependencies DependenciesOf(SchedulingRequest request) =>
         SharedTasks.Of(request, _state, _table, Placed);
 
-    /// <summary>The nodes of the other <see cref="MemberServices"/>, each once for every member there.</summary>
+    /// <summary>The nodes of the other <see cref="MemberServices"/>; a node is listed once per member on it.</summary>
     public IEnumerable<Candidate> NodesOfMembers(SchedulingRequest request)
     {
         if (!request.Spec.Template.HasMounts() || _state.Service(request.Service) is not { } service)
@@ -42,9 +42,9 @@ internal sealed class Neighbours
     /// <summary>Affinities match only within the request's namespace.</summary>
     private AffinityIndex IndexOf(SchedulingRequest request)
     {
-        var space = request.Spec.Namespace;
-        if (!_affinities.TryGetValue(space, out var index))
-            _affinities.Add(space, index = new AffinityIndex(_state.In(space), _table, Placed));
+        var ns = request.Spec.Namespace;
+        if (!_affinities.TryGetValue(ns, out var index))
+            _affinities.Add(ns, index = new AffinityIndex(_state.In(ns), _table, Placed));
         return index;
     }
 }

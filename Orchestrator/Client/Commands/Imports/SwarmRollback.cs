@@ -3,12 +3,15 @@ using Orchestrator.Client.Commands.Services;
 
 namespace Orchestrator.Client.Commands.Imports;
 
-/// <summary>Carries out a <see cref="ReturnPlan"/>.</summary>
-internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan plan)
+/// <summary>
+/// Carries out a <see cref="ReturnPlan"/>, the rollback to Swarm. A claim marks this command as the only one that may
+/// change a Swarm service.
+/// </summary>
+internal sealed class SwarmRollback(ImportRun import, OldSwarm old, ReturnPlan plan)
 {
     public Task RunAsync(CancellationToken ct) => import.GuardAsync(plan.Units, async () =>
     {
-        // Stored first, because the places of bind mounts and the ids disappear with swarmnet's services.
+        // Store the record first: the service ids and the nodes of bind mounts are lost with swarmnet's services.
         foreach (var step in plan.Services)
             await import.Old.ClaimAsync(step.Old, step.Record.Store, ct);
         // A cutover may have created a service since the plan was made. From now on, it cannot.
@@ -25,12 +28,12 @@ internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan pla
         {
             var tasks = await import.Old.ReadTasksAsync(token);
             var cluster = await import.Run.Api.ReadClusterTasksAsync(token);
-            return plan.NewLeftovers(cluster).Concat(plan.OldLeftovers(tasks, cluster.Engines)).Select(one => one.Text);
+            return plan.NewLeftovers(cluster).Concat(plan.OldLeftovers(tasks, cluster.Engines)).Select(x => x.Text);
         }, ct);
         foreach (var step in plan.Services.OrderBy(step => step.IsBySlot))
         {
             import.Log($"Starting Swarm service {step.Old.Name}"
-                + (step.Nodes.Count > 0 ? $" on {ImportScene.Join(step.Nodes.Select(old.NodeName))}" : ""));
+                + (step.Nodes.Count > 0 ? $" on {ImportState.Join(step.Nodes.Select(old.NodeName))}" : ""));
             await (step.IsBySlot ? StartSlotsAsync(step, ct) : StartAsync(step, replicas: null, ct));
         }
         if (plan.Services.Exists(step => step.IsBySlot))
@@ -90,24 +93,24 @@ internal sealed class StackReturn(ImportRun import, OldSwarm old, ReturnPlan pla
     /// <summary>Swarm keeps a task whose node still meets the constraints, so this restarts nothing.</summary>
     private Task RestoreAsync(CancellationToken ct)
     {
-        var left = plan.Services.ToList();
+        var pending = plan.Services.ToList();
         return import.WaitAsync("Swarm's tasks to run", async token =>
         {
-            await import.Old.RequireClaimsAsync(left.Select(step => step.Old), token);
+            await import.Old.RequireClaimsAsync(pending.Select(step => step.Old), token);
             var now = await import.Old.ReadTasksAsync(token);
-            foreach (var step in left)
+            foreach (var step in pending)
                 if (step.Misplaced(now) is { } reason)
                 {
                     await StartAsync(step, replicas: 0, token);
                     throw new CliException(ExitCode.Failed, $"Swarm service {step.Old.Name} was stopped again", reason);
                 }
-            foreach (var step in left.FindAll(step => step.Missing(now) is null))
+            foreach (var step in pending.FindAll(step => step.Missing(now) is null))
             {
                 import.Log($"Restoring the spec of Swarm service {step.Old.Name}");
                 await import.Old.ChangeClaimedAsync(step.Old, step.Record.Restore, token);
-                left.Remove(step);
+                pending.Remove(step);
             }
-            return left.Select(step => step.Missing(now)!);
+            return pending.Select(step => step.Missing(now)!);
         }, ct);
     }
 }

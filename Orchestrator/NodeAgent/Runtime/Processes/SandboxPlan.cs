@@ -1,7 +1,7 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Which network namespace a task uses.</summary>
-internal enum SpaceKind
+internal enum SandboxKind
 {
     /// <summary>The host's namespace, with the host's resolver and hosts files.</summary>
     Host,
@@ -17,9 +17,9 @@ internal enum SpaceKind
 }
 
 /// <summary>A task's network namespace, DNS files and mounts.</summary>
-internal sealed record SpacePlan(SpaceKind Kind)
+internal sealed record SandboxPlan(SandboxKind Kind)
 {
-    internal static readonly SpacePlan OfHost = new(SpaceKind.Host);
+    internal static readonly SandboxPlan OfHost = new(SandboxKind.Host);
 
     /// <summary>Passed to the callback that attaches the task to its networks.</summary>
     internal ImmutableArray<string> Attachments { get; init; } = [];
@@ -36,7 +36,7 @@ internal sealed record SpacePlan(SpaceKind Kind)
     internal ImmutableArray<MountPlan> Mounts { get; init; } = [];
 
     /// <summary>The task has no namespace of its own.</summary>
-    internal bool IsHost => Kind == SpaceKind.Host && Mounts.IsEmpty;
+    internal bool IsHost => Kind == SandboxKind.Host && Mounts.IsEmpty;
 
     internal void AddTo(FieldFile file)
     {
@@ -48,7 +48,7 @@ internal sealed record SpacePlan(SpaceKind Kind)
         file.AddAll("mount", Mounts.SelectMany(mount => mount.ToFields()));
     }
 
-    internal static SpacePlan Read(FieldFile file) => new((SpaceKind)file.Number("space"))
+    internal static SandboxPlan Read(FieldFile file) => new((SandboxKind)file.Number("space"))
     {
         Attachments = file.All("attach"),
         ResolverFile = file.Text("resolver"),

@@ -4,7 +4,7 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Client.Stacks.Planning;
 
 /// <summary>Builds the names of a stack's objects, and the label by which Docker's tools find them.</summary>
-internal sealed record StackMarks(string Stack)
+internal sealed record StackNaming(string Stack)
 {
     private const int MaxNameLength = 63;
     private const int MaxFileNameLength = 64;
@@ -44,6 +44,6 @@ internal sealed record StackMarks(string Stack)
         && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
         && name.All(c => char.IsAsciiLetterOrDigit(c) || symbols.Contains(c, StringComparison.Ordinal));
 
-    public ImmutableSortedDictionary<string, string> Label(IEnumerable<KeyValuePair<string, string>>? own) =>
-        (own ?? []).ToImmutableSortedDictionary(StringComparer.Ordinal).SetItem(StackLabels.Namespace, Stack);
+    public ImmutableSortedDictionary<string, string> Label(IEnumerable<KeyValuePair<string, string>>? labels) =>
+        (labels ?? []).ToImmutableSortedDictionary(StringComparer.Ordinal).SetItem(StackLabels.Namespace, Stack);
 }

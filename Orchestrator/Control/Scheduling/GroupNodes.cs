@@ -8,9 +8,10 @@ using Orchestrator.Core.Scheduling;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// The per-node state of one task group: its service's tasks and failures, its affinities and its dependencies.
+/// The per-node state of a group of identical pending tasks: the service's tasks and failures, affinities and
+/// dependencies. A claim reserves capacity for a task that cannot be placed until other tasks have stopped.
 /// </summary>
-internal sealed class SpecialNodes
+internal sealed class GroupNodes
 {
     /// <summary>With this many failures within <see cref="FailureWindow"/>, a node ranks last.</summary>
     public const int ManyFailures = 3;
@@ -29,11 +30,11 @@ internal sealed class SpecialNodes
     private readonly long _group;
     private readonly List<Candidate> _known = [];
 
-    /// <summary>By node: the count of other members, where members are services; null without any.</summary>
+    /// <summary>Per node, the number of other services of the same database cluster; null if there are none.</summary>
     private readonly Dictionary<Candidate, int>? _members;
 
-    public SpecialNodes(
-        SchedulingRequest request, CandidateTable table, Neighbours neighbours, RunNetworks networks)
+    public GroupNodes(
+        SchedulingRequest request, CandidateTable table, Colocation neighbours, RunNetworks networks)
     {
         (Request, _table, _group, Networks) = (request, table, table.NextGroup(), networks);
         if (request.Strategy == SchedulingStrategy.Usage)
@@ -74,7 +75,7 @@ internal sealed class SpecialNodes
     public TaskGrant? LastGrant { get; private set; }
 
     /// <summary>Loads the service's task counts and recent failures from the state.</summary>
-    public SpecialNodes Read(StateSnapshot state, DateTimeOffset now)
+    public GroupNodes Read(StateSnapshot state, DateTimeOffset now)
     {
         Pressure = new PressureAllowance(state, _table);
         foreach (var (node, count) in state.PlacedOf(Request.Service))
@@ -144,7 +145,7 @@ internal sealed class SpecialNodes
     /// <summary>The task count used for spreading.</summary>
     public int StayingOn(Candidate candidate) => candidate.StayingIn(_group);
 
-    public bool IsKnown(Candidate candidate) => candidate.IsKnownTo(_group);
+    public bool IsKnown(Candidate candidate) => candidate.HasStateFor(_group);
 
     /// <summary>Only <see cref="Known"/> nodes can satisfy the affinities or dependencies.</summary>
     public bool IsBound => _affinities.AreBound || !_dependencies.IsEmpty;
@@ -171,7 +172,7 @@ internal sealed class SpecialNodes
     private GroupRank RankOf(Candidate candidate, NodeRank rank, int unmet)
     {
         var failures = candidate.FailuresIn(_group);
-        // The usage strategy also spreads sharers evenly over their targets.
+        // The usage strategy also spreads tasks evenly over the tasks whose network or volumes they share.
         var spreads = Request.Demand is null ? Request.Strategy == SchedulingStrategy.Spread : !_dependencies.IsEmpty;
         if (Request.Demand is not null && !spreads)
             rank = rank with
@@ -204,7 +205,7 @@ internal sealed class SpecialNodes
 
     private Candidate Track(Candidate candidate)
     {
-        if (candidate.MakeKnown(_group))
+        if (candidate.MarkKnown(_group))
             _known.Add(candidate);
         return candidate;
     }

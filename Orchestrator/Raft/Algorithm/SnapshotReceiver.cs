@@ -2,7 +2,7 @@ namespace Orchestrator.Raft.Algorithm;
 
 /// <summary>Receives a snapshot from the leader. Each chunk is durable before the next is requested.</summary>
 /// <param name="part">the part received before a restart, after which the transfer resumes</param>
-internal sealed class SnapshotIntake(RaftState state, ReceivedPart part)
+internal sealed class SnapshotReceiver(RaftState state, ReceivedPart part)
 {
     private ReceivedPart _part = part;
 

@@ -2,4 +2,4 @@ namespace Orchestrator.Core.Primitives;
 
 /// <summary>The result of a program that has exited.</summary>
 /// <param name="Errors">empty when they were not redirected</param>
-public sealed record ProgramAnswer(int ExitCode, string Output, string Errors = "");
+public sealed record ProgramOutcome(int ExitCode, string Output, string Errors = "");

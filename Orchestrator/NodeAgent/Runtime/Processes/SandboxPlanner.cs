@@ -3,14 +3,14 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Chooses the network namespace of a process task.</summary>
-internal sealed class SpacePlanner(ProcessObserver states)
+internal sealed class SandboxPlanner(ProcessObserver states)
 {
     private const string AddressPrefix = "addr@";
 
     /// <exception cref="RuntimeException">
     /// Rejected: unsupported on this host; NotYet: the task that owns the shared network does not exist yet
     /// </exception>
-    internal SpacePlan Plan(RuntimeTask task)
+    internal SandboxPlan Plan(RuntimeTask task)
     {
         var shared = task.Shared.FirstOrDefault(source => source.Dependency.Network);
         if (shared is not null)
@@ -20,24 +20,24 @@ internal sealed class SpacePlanner(ProcessObserver states)
         return task.NodeNetwork switch
         {
             NodeNetworks.None => Alone(task),
-            NodeNetworks.Bridge => throw Refused(
+            NodeNetworks.Bridge => throw Rejection(
                 "the bridge network requires Docker, but this node runs tasks as plain processes: use "
                 + "an overlay network"),
-            _ => SpacePlan.OfHost,
+            _ => SandboxPlan.OfHost,
         };
     }
 
     /// <exception cref="RuntimeException">NotYet: the task that owns the shared network is not running</exception>
-    internal void RequireOwner(SpacePlan space)
+    internal void RequireOwner(SandboxPlan space)
     {
-        if (space.Kind == SpaceKind.Shared
+        if (space.Kind == SandboxKind.Shared
             && (states.Plan(space.Owner) is not { } owner || states.Observe(owner).State != ContainerState.Running))
             throw new RuntimeException(
                 RuntimeFailure.NotYet,
                 $"waiting for task {space.Owner} to run on this node: this task shares its network");
     }
 
-    private SpacePlan SharedWith(SharedSource shared)
+    private SandboxPlan SharedWith(SharedSource shared)
     {
         var owner = states.Plan(shared.TaskId.Value) ?? throw new RuntimeException(
             RuntimeFailure.NotYet,
@@ -45,23 +45,23 @@ internal sealed class SpacePlanner(ProcessObserver states)
             + $"shares its {shared.Dependency.What}");
         return owner.Space.Kind switch
         {
-            SpaceKind.Host => SpacePlan.OfHost,
-            SpaceKind.Shared => owner.Space,
-            _ => new SpacePlan(SpaceKind.Shared) { Owner = owner.TaskId.Value },
+            SandboxKind.Host => SandboxPlan.OfHost,
+            SandboxKind.Shared => owner.Space,
+            _ => new SandboxPlan(SandboxKind.Shared) { Owner = owner.TaskId.Value },
         };
     }
 
-    private static SpacePlan Joined(RuntimeTask task)
+    private static SandboxPlan Joined(RuntimeTask task)
     {
         var foreign = task.Networks.FirstOrDefault(network => network.ForeignDriver.Length > 0);
         if (foreign is not null)
-            throw Refused(
+            throw Rejection(
                 $"network {foreign.Name} uses the Docker driver {foreign.ForeignDriver}, but this node runs tasks as "
                 + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
         var addresses = task.Networks.Select(network => network.Attachment.Split(' ')
-            .FirstOrDefault(word => word.StartsWith(AddressPrefix, StringComparison.Ordinal))?[AddressPrefix.Length..]);
-        return new SpacePlan(SpaceKind.Joined)
+            .FirstOrDefault(part => part.StartsWith(AddressPrefix, StringComparison.Ordinal))?[AddressPrefix.Length..]);
+        return new SandboxPlan(SandboxKind.Joined)
         {
             Attachments = [.. task.Networks.Select(network => network.Attachment)],
             ResolverFile = task.ResolverFile,
@@ -69,10 +69,10 @@ internal sealed class SpacePlanner(ProcessObserver states)
         };
     }
 
-    private static SpacePlan Alone(RuntimeTask task)
+    private static SandboxPlan Alone(RuntimeTask task)
     {
         RequireRoot("a network of its own");
-        return new SpacePlan(SpaceKind.Alone) { Hosts = Hosts(task, address: null) };
+        return new SandboxPlan(SandboxKind.Alone) { Hosts = Hosts(task, address: null) };
     }
 
     /// <summary>
@@ -87,11 +87,11 @@ internal sealed class SpacePlanner(ProcessObserver states)
         .. task.Container.Hosts,
     ];
 
-    private static void RequireRoot(string what)
+    private static void RequireRoot(string feature)
     {
         if (LibC.geteuid() != 0)
-            throw Refused($"cannot give a task {what}: swarmnet does not run as root on this node");
+            throw Rejection($"cannot give a task {feature}: swarmnet does not run as root on this node");
     }
 
-    private static RuntimeException Refused(string message) => new(RuntimeFailure.Rejected, message);
+    private static RuntimeException Rejection(string message) => new(RuntimeFailure.Rejected, message);
 }

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Model;
 
 /// <summary>The names of node and update states in the API, events and tables.</summary>
-public static class StateWords
+public static class StateNames
 {
     public static string Word(this NodeRole role) => role switch
     {
