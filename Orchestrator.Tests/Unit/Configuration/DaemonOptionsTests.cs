@@ -97,6 +97,7 @@ public sealed class DaemonOptionsTests
     [TestCase("generic-resources", "tty=/dev/../etc/passwd", "expected KIND=NUMBER, KIND=NAME or KIND=DEVICE")]
     [TestCase("generic-resources", "tty=/etc/passwd", "expected KIND=NUMBER, KIND=NAME or KIND=DEVICE")]
     [TestCase("runtime", "podman", "--runtime: 'podman': expected one of auto, docker, process")]
+    [TestCase("runtime", "docker,process", "--runtime: 'docker,process': expected one of auto, docker, process")]
     [TestCase("runtime", "1", "expected one of")]
     [TestCase("hosts", "http://0.0.0.0:2375", "expected tcp://ADDRESS:PORT")]
     [TestCase("insecure-registries", "http://registry.local:5000", "expected HOST, HOST:PORT or a network like 10.0.0.0/8")]

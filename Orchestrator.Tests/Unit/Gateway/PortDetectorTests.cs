@@ -135,6 +135,22 @@ public sealed class PortDetectorTests
         Assert.That(story.Status.Serves, Is.True);
     }
 
+    [Test]
+    public void With_a_standby_only_a_checked_task_runs_during_its_trial([Values] bool isChecked)
+    {
+        var wanted = Assignments.Networked() with { Trial = TimeSpan.FromSeconds(5), HasStandby = true };
+        var health = isChecked ? ContainerHealth.Healthy : ContainerHealth.None;
+        var story = new TaskStory(wanted) { OnStart = started => started with { Health = health } };
+        story.Run();
+        Pass(story, 3);
+        Restart(story);
+        Pass(story, 1);
+        Assert.That((story.Status.Serves, story.Status.IsOnTrial), Is.EqualTo((isChecked, isChecked)));
+
+        Pass(story, 1);
+        Assert.That((story.Status.Serves, story.Status.IsOnTrial), Is.EqualTo((true, false)));
+    }
+
     private static TaskStory Start(PortDetection mode, uint[] exposed, bool listens = true)
     {
         var story = new TaskStory(Assignments.Networked() with { PortDetection = mode })

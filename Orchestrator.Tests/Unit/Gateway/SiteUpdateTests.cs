@@ -71,58 +71,62 @@ public sealed class SiteUpdateTests
     }
 
     [Test]
-    public void Healthy_tasks_serve_at_once_while_the_old_ones_stand_by_for_the_trial([Values(1, 2, 5)] int replicas)
+    public void Healthy_tasks_get_proxied_requests_while_the_old_ones_stand_by([Values(1, 2, 5)] int replicas)
     {
-        Start(replicas, WithHealthCheck);
+        Start(replicas);
         var old = Serving();
         Update();
-        Assert.That(TrialOf(Newest), Is.EqualTo(TimeSpan.Zero));
+        Assert.That(Assignments().Put.Single(one => one.TaskId == Newest.Id).HasStandby, Is.True);
 
-        _plane.Converge();
+        StartOnTrial();
+        _plane.Advance(TimeSpan.FromMinutes(1)); // only the node can end the trial
+        StartOnTrial();
 
         // The parallelism is 1, so at most two extra tasks run.
-        Assert.That(Serving().Except(old).Count(), Is.EqualTo(Math.Min(replicas, 2)));
+        Assert.That(OnTrial(), Has.Length.EqualTo(Math.Min(replicas, 2)));
         Assert.That(Standbys(), Has.Length.EqualTo(Math.Min(replicas, 2)).And.SubsetOf(old));
-        Assert.That(old, Is.SubsetOf(Serving()));
+        Assert.That(Serving(), Is.EqualTo(old));
 
-        _plane.Advance(Defaults.UpdateMonitor);
-        _plane.Converge();
+        ChangeStatus(OnTrial()[0], status => status with { StoredTrial = TrialHolder.None });
+        Finish();
         Assert.That((Serving().Length, Serving().Intersect(old).Count(), Standbys().Length), Is.EqualTo((replicas, 0, 0)));
     }
 
     [Test]
-    public void Healthy_versions_that_crash_during_their_trial_stop_no_task(
-        [Values(1, 2, 5)] int replicas, [Values] FailureAction action, [Values] bool isSuperseded)
+    public void Versions_that_fail_during_their_trial_stop_no_task(
+        [Values(1, 2, 5)] int replicas, [Values] FailureAction action, [Values("crash", "unready", "superseded")] string end)
     {
-        Start(replicas, spec => WithHealthCheck(spec) with { Update = new UpdatePolicy { FailureAction = action } });
+        Start(replicas, spec => spec with { Update = new UpdatePolicy { FailureAction = action } });
         var old = Serving();
 
         for (var version = 0; version < 3; version++)
         {
             Update();
-            _plane.Converge();
-            _plane.Advance(TimeSpan.FromSeconds(1));
-            if (!isSuperseded)
-                _plane.Report(_plane.Running(_id).First(task => !old.Contains(task.Id)), TaskState.Failed, "exit 1");
-            _plane.Converge();
-            Assert.That(old, Is.SubsetOf(Serving()));
-            if (!isSuperseded && action != FailureAction.Continue)
-                Assert.That((Serving().Length, Standbys().Length), Is.EqualTo((replicas, 0)));
+            StartOnTrial();
+            _plane.Advance(2 * Defaults.UpdateMonitor); // the report is late
+            var failing = OnTrial();
+            Assert.That(failing, Is.Not.Empty);
+            if (end == "crash")
+                ChangeStatus(failing[0], _ => new TaskStatus { State = TaskState.Failed, Error = "exit 1" });
+            foreach (var id in end == "unready" ? failing : [])
+                ChangeStatus(id, status => status with { Error = "not ready" });
+            StartOnTrial();
+
+            Assert.That(Serving(), Is.EqualTo(old));
+            if (end == "crash" && action != FailureAction.Continue)
+                Assert.That(Service.UpdateStatus!.State, Is.Not.EqualTo(UpdateState.Updating));
         }
     }
 
     [Test]
     public void A_slot_without_room_for_a_standby_delays_the_next_until_the_trial_ends()
     {
-        Start(2, spec => WithHealthCheck(spec) with { Template = WithHealthCheck(spec).Template with { Placement = new() { MaxReplicasPerNode = 2 } } });
-        var old = Serving();
+        Start(2, spec => spec with { Template = spec.Template with { Placement = new() { MaxReplicasPerNode = 2 } } });
         Update();
 
-        _plane.Converge();
-        _plane.Advance(Defaults.UpdateMonitor - TimeSpan.FromSeconds(1));
-        _plane.Converge();
+        StartOnTrial();
 
-        Assert.That((Serving().Length, Serving().Intersect(old).Count()), Is.EqualTo((2, 1)));
+        Assert.That((Serving().Length, OnTrial().Length), Is.EqualTo((1, 1)));
     }
 
     [Test]
@@ -252,11 +256,6 @@ public sealed class SiteUpdateTests
         Assert.That((Serving().Length, HoldsConnections), Is.EqualTo((0, false)));
     }
 
-    private static ServiceSpec WithHealthCheck(ServiceSpec spec) => spec with
-    {
-        Template = spec.Template with { Container = spec.Template.Container with { Health = new() { Test = ["CMD", "true"] } } },
-    };
-
     private static ServiceSpec WithLabel(ServiceSpec spec, string label, string value) =>
         spec with { Labels = spec.Labels.SetItem(label, value) };
 
@@ -285,6 +284,26 @@ public sealed class SiteUpdateTests
         _plane.Settle();
     }
 
+    /// <summary>Acts as an agent whose new tasks become healthy, and never end their trial.</summary>
+    private void StartOnTrial()
+    {
+        for (var step = 0; step < 10; step++)
+        {
+            _plane.Settle();
+            foreach (var task in _plane.State.TasksOf(_id).Values.Where(task => task.NodeId is not null))
+                if (task.Desired > TaskState.Complete && !task.Status.State.IsTerminal())
+                    _plane.Report(task, TaskState.Shutdown);
+                else if (task is { Desired: TaskState.Running, Status.State: < TaskState.Running })
+                    ChangeStatus(task.Id, status => status with { State = TaskState.Running, StoredTrial = TrialHolder.Standby });
+        }
+    }
+
+    private void ChangeStatus(TaskId id, Func<TaskStatus, TaskStatus> change)
+    {
+        var update = new TaskStatusUpdate { TaskId = id, Status = change(_plane.State.Task(id)!.Status) with { Timestamp = _plane.Now } };
+        _plane.Apply([.. StatusDecision.Decide(_plane.State, [new(Node, update)], _plane.Now)]);
+    }
+
     /// <summary>Lets all tasks start, and checks at each step that a request would be served or held.</summary>
     private void Finish()
     {
@@ -310,6 +329,8 @@ public sealed class SiteUpdateTests
     }
 
     private TaskId[] Serving() => [.. Routes().Tasks.Values.Where(task => task.Serves).Select(task => task.Id)];
+
+    private TaskId[] OnTrial() => [.. Routes().Tasks.Values.Where(task => task.IsOnTrial).Select(task => task.Id)];
 
     private TaskId[] Standbys() => [.. Routes().Tasks.Values.Where(task => task.IsStandby).Select(task => task.Id)];
 

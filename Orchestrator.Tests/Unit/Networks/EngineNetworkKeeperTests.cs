@@ -63,6 +63,18 @@ public sealed class EngineNetworkKeeperTests : IAsyncDisposable
     }
 
     [Test]
+    public async Task Attachable_networks_are_synced_again_without_a_change()
+    {
+        _known.Take(new NetworkSet { Complete = true, Networks = [Network("shop") with { Attachable = true }] });
+        foreach (var seconds in new[] { 10, 1 })
+        {
+            await _clock.UntilTimerAsync(TimeSpan.FromSeconds(seconds));
+            _clock.Advance(TimeSpan.FromSeconds(seconds));
+        }
+        await AssertSentAsync(2, "shop   ");
+    }
+
+    [Test]
     public async Task A_failed_network_update_is_retried()
     {
         _runtime.Before = (_, _) => throw new RuntimeException(RuntimeFailure.Unavailable, "the engine is away");

@@ -23,7 +23,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
     {
         if (DumpLoads.IsolatedUsersOf(state, copy).FirstOrDefault(task => task.Status.Serves) is { } ready)
         {
-            var hasCheck = ProbeOptions.HasCheck(state.SpecOf(ready)) || run.CopiesFiles; // nothing is initialized then
+            var hasCheck = HasCheck(state.SpecOf(ready)) || run.CopiesFiles; // nothing is initialized then
             if (now - ready.RunningSince >= (hasCheck ? DelayWithCheck : DelayWithoutCheck))
                 return null;
             return $"task {state.NameOf(ready)} " + (hasCheck
@@ -78,4 +78,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
         return $"the task on the new copy keeps failing: {failed.MaxBy(task => task.Meta.CreatedAt)!.Status.Error}"
             + (run.CopiesFiles ? $". {EmptyCopyAdvice(copy)}" : "");
     }
+
+    private static bool HasCheck(ServiceSpec spec) =>
+        spec.Template.Container.Health is { Test: [not "NONE", ..] } || ProbeOptions.DelaysReadiness(spec.Labels);
 }

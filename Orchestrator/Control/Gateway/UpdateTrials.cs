@@ -5,7 +5,7 @@ using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Gateway;
 
-/// <summary>Chooses the <see cref="Assignment.Trial"/>: how long a new task must be ready before it serves.</summary>
+/// <summary>Chooses the <see cref="Assignment.Trial"/>: how long a new version must stay ready.</summary>
 internal static class UpdateTrials
 {
     /// <summary>Keyed by a service's immutable task map, so that a pass over its tasks takes linear time.</summary>
@@ -26,23 +26,20 @@ internal static class UpdateTrials
             return null;
         var serving = ServingRevisions.GetValue(state.TasksOf(service.Id), static tasks =>
         [
-            .. tasks.Values.Where(t => t is { Status.Serves: true, Desired: <= TaskState.Complete })
+            .. tasks.Values
+                .Where(t => t.Desired <= TaskState.Complete && t.Status is { Serves: true, IsOnTrial: false })
                 .Select(t => t.Revision),
         ]);
         var isWaived = serving.Count == 0 || serving.Contains(task.Revision) || task.StartsAfter is not null;
-        return isWaived || UsesStandbys(state, service) ? TimeSpan.Zero : LengthOf(service);
+        return isWaived ? TimeSpan.Zero : LengthOf(service);
     }
 
-    /// <summary>
-    /// The leader runs a <see cref="Services.StandbyTrial"/> instead, which keeps the old tasks as standbys. A leader
-    /// before version 0.5 would stop them at once.
-    /// </summary>
+    /// <summary>A leader before version 0.5 would stop the old tasks as soon as the new ones run.</summary>
     public static bool UsesStandbys(StateSnapshot state, Service service) =>
         AppliesTo(service, service.TemplateRevision) && state.Level >= Formats.Version05
-        && service.UpdateStatus!.Canary == 0 && ProbeOptions.HasCheck(service.Spec)
-        && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;
+        && service.UpdateStatus!.Canary == 0 && DefaultOrder.Of(service.Spec) == UpdateOrder.StartFirst;
 
-    public static TimeSpan LengthOf(Service service)
+    private static TimeSpan LengthOf(Service service)
     {
         // The trial counts against the deadline, most of which must remain for the start.
         TimeSpan[] limits =

@@ -4,9 +4,8 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Services;
 
 /// <summary>
-/// The trial period of a new version that has a health check. New tasks receive requests as soon as they are healthy.
-/// Until one of them has run for the whole period, the old tasks keep running as standbys, which take over if the new
-/// version crashes. Pure.
+/// The leader's side of a trial with <see cref="Assignment.HasStandby"/>. The old tasks keep running as standbys until
+/// a node reports that a new task has passed its trial. They take over if the new version fails before that. Pure.
 /// </summary>
 internal sealed class StandbyTrial
 {
@@ -20,12 +19,9 @@ internal sealed class StandbyTrial
     {
         if (!UpdateTrials.UsesStandbys(plan.State, service))
             return null;
-        var isNew = plan.Wanted.Where(task => task.Status.Serves)
-            .ToLookup(task => task.Revision == service.TemplateRevision);
-        var end = isNew[true].Min(task => task.RunningSince) + UpdateTrials.LengthOf(service);
-        if (!isNew[false].Any() || end is null || end <= plan.Now)
+        var isNew = ServingByVersion(plan.Wanted, service);
+        if (!isNew[false].Any() || isNew[true].Any(task => !task.Status.IsOnTrial))
             return null;
-        plan.WakeAt(end.Value);
         var oldSlots = isNew[false].Select(task => task.Place).ToHashSet();
         return new StandbyTrial(
         [
@@ -39,13 +35,26 @@ internal sealed class StandbyTrial
     {
         if (!UpdateTrials.UsesStandbys(state, service))
             return [];
-        var isNew = state.TasksOf(service.Id).Values
-            .Where(task => task is { Status.Serves: true, Desired: <= TaskState.Complete })
-            .ToLookup(task => task.Revision == service.TemplateRevision);
+        var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
         var replaced = isNew[true].Select(task => task.Place).ToHashSet();
         return [.. isNew[false].Where(task => replaced.Contains(task.Place)).Select(task => task.Id)];
     }
 
+    /// <summary>The tasks that get requests only through the proxies, which can retry them on a standby.</summary>
+    public static HashSet<TaskId> OnTrial(StateSnapshot state, Service service)
+    {
+        if (service.UpdateStatus is not { State: UpdateState.Updating or UpdateState.Paused })
+            return [];
+        var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
+        var isUnproven = isNew[false].Any() && isNew[true].All(task => task.Status.IsOnTrial);
+        return isUnproven ? [.. isNew[true].Select(task => task.Id)] : [];
+    }
+
     /// <summary>Whether the update may move past this slot. Limits the extra tasks to twice the parallelism.</summary>
     public bool AllowsNextSlot(TaskSlot slot) => _extraSlots.Contains(slot);
+
+    /// <returns>true for the tasks of the newest template</returns>
+    private static ILookup<bool, ServiceTask> ServingByVersion(IEnumerable<ServiceTask> tasks, Service service) => tasks
+        .Where(task => task is { Status.Serves: true, Desired: <= TaskState.Complete })
+        .ToLookup(task => task.Revision == service.TemplateRevision);
 }

@@ -438,7 +438,7 @@ internal sealed class UpdateProgress
     {
         if (task.Status.Serves || task.Status.State == TaskState.Orphaned)
             return false;
-        var hasOutlastedMonitor = task.Meta.UpdatedAt - task.RunningSince >= Monitor;
+        var hasOutlastedMonitor = !task.Status.IsOnTrial && task.Meta.UpdatedAt - task.RunningSince >= Monitor;
         // A pod that restarts in place never ends.
         if (task is { Status.Restarts: > 0, Suspension: null } && !hasOutlastedMonitor)
             return true;

@@ -100,10 +100,6 @@ public sealed class ProbeOptions
     public static bool DelaysReadiness(IReadOnlyDictionary<string, string> labels) =>
         ServiceOptions.Readiness.Read(labels) is not null || ServiceOptions.Startup.Read(labels) is not null;
 
-    /// <summary>A task must pass a health check or a probe to become ready. An image's own check is not known.</summary>
-    public static bool HasCheck(ServiceSpec spec) =>
-        spec.Template.Container.Health is { Test: [not "NONE", ..] } || DelaysReadiness(spec.Labels);
-
     public bool Owns(string label) => label.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <returns>null if the service does not have this probe</returns>

@@ -111,7 +111,7 @@ internal static class OptionValues
                 $"expected a whole number from {MinSnapshotEntries} to {MaxSnapshotEntries}");
 
     public static T OneOf<T>(string text) where T : struct, Enum =>
-        Enum.TryParse<T>(text, ignoreCase: true, out var value) && !char.IsAsciiDigit(text[0])
-            ? value
+        Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase)
+            ? Enum.Parse<T>(text, ignoreCase: true)
             : throw new FormatException($"expected one of {string.Join(", ", Enum.GetNames<T>()).ToLowerInvariant()}");
 }

@@ -245,6 +245,7 @@ internal static class AssignmentDiff
             IngressPorts = [.. ports.Where(port => port.Mode == PublishMode.Ingress)],
             PortDetection = DetectionOf(state, task),
             Trial = UpdateTrials.Of(state, task),
+            HasStandby = service is not null && UpdateTrials.UsesStandbys(state, service),
             MustListen = task.IsIsolated,
             HttpPorts = service?.TemplateRevision == task.Revision ? TargetPorts.Expected(state, service) : [],
         };

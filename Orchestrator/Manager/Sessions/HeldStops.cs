@@ -129,12 +129,15 @@ internal sealed class HeldStops(SessionTable sessions, TimeProvider clock)
             .Where(service => service.After is not null)
             .SelectMany(service => MapDifference.Between(
                 (service.Before ?? ServiceRoutes.None).Tasks, service.After!.Tasks))
-            .Where(task => task.After is { Serves: false } && WasServing(task.Before, task.After, next))
+            .Where(task => task.After is { Serves: false, IsOnTrial: false }
+                && WasServing(task.Before, task.After, next))
             .Select(task => task.After!);
 
     /// <summary>A task missing from the previous table may get traffic, as after an election or a reconnect.</summary>
     private static bool WasServing(RoutedTask? before, RoutedTask after, RouteTable next) =>
-        before?.Serves ?? next.State.Task(after.Id)!.Status.State == TaskState.Running;
+        before is null
+            ? next.State.Task(after.Id)!.Status.State == TaskState.Running
+            : before.Serves || before.IsOnTrial;
 
     /// <summary>Nodes that may still send to tasks of the service.</summary>
     private static IEnumerable<NodeId> AwaitedFor(ServiceId id, RouteTable table)

@@ -242,6 +242,9 @@ internal static class StatusDecision
             if (task is null || task.NodeId != report.Node)
                 continue;
             var status = LeaderTrials.Apply(state, task, Limited(report.Update.Status, state.Level), now);
+            // An end that is reported late must still count as a failure of the update.
+            if (task.Status.IsOnTrial && status.State.IsTerminal())
+                status = status with { StoredTrial = TrialHolder.Standby };
             if (Supersedes(task.Status, status))
                 changed[task.Key] = task with
                 {

@@ -19,7 +19,7 @@ internal static class ProxyConfigs
         var services = WithFormerAliases(ServicesOf(view, LocalNetworks(desired), retained), view, before);
         if (services.IsEmpty)
             return new ProxyConfig();
-        var serving = view.Tasks.Values.Where(task => task.Serves && !task.Addresses.IsEmpty)
+        var serving = view.Tasks.Values.Where(task => (task.Serves || task.IsOnTrial) && !task.Addresses.IsEmpty)
             .ToLookup(task => task.Service);
         return new ProxyConfig
         {

@@ -2,32 +2,40 @@ using Orchestrator.NodeAgent.Tasks;
 
 namespace Orchestrator.NodeAgent.Gateway;
 
-/// <summary>Keeps a ready task in the starting state, without traffic, until it has survived the period
-/// <see cref="Assignment.Trial"/>. Pure.</summary>
+/// <summary>
+/// Reports a new task as on trial until it has been ready for the period <see cref="Assignment.Trial"/>. Without a
+/// standby or a check, it stays in the starting state for that long, and gets no traffic. Pure.
+/// </summary>
 internal static class TaskTrial
 {
-    public static TaskStatus Apply(TaskRecord task, TaskStatus status, DateTimeOffset now)
+    /// <param name="isChecked">the task has a health check or a readiness probe</param>
+    public static TaskStatus Apply(TaskRecord task, TaskStatus status, bool isChecked, DateTimeOffset now)
     {
-        if (task.Assignment.Trial is not { Ticks: > 0 } trial
-            || status.State != TaskState.Running || task.Status.State >= TaskState.Running)
+        var known = task.Status;
+        if (task.Assignment.Trial is not { Ticks: > 0 } trial || status.State != TaskState.Running
+            || (known.State >= TaskState.Running && !known.IsOnTrial))
             return status;
-        // The timestamp of a status on trial is the start of the trial.
-        var since = task.Status.Trial == TrialHolder.Node ? task.Status.Timestamp : now;
+        // The timestamp of a status on trial is the start of the trial. A failed probe starts it again.
+        var since = known.Trial == TrialHolder.Node || known is { IsOnTrial: true, Serves: true }
+            ? known.Timestamp
+            : now;
         // If the clock was set back, the time that has passed is unknown.
         var isOver = now >= since + trial || now < since;
-        return isOver && status.Serves
-            ? status
-            : status with
-            {
-                State = TaskState.Starting, Timestamp = since,
-                Message = ReleasedTexts.NodeTrial, StoredTrial = TrialHolder.Node,
-            };
+        if (isOver && status.Serves)
+            return status;
+        if (known.IsOnTrial || (task.Assignment.HasStandby && isChecked))
+            return status with { Timestamp = since, StoredTrial = TrialHolder.Standby };
+        return status with
+        {
+            State = TaskState.Starting, Timestamp = since,
+            Message = ReleasedTexts.NodeTrial, StoredTrial = TrialHolder.Node,
+        };
     }
 
     /// <summary>Shortens a wait to the end of the trial.</summary>
     public static Step Limit(TaskRecord task, Step step, DateTimeOffset now)
     {
-        if (task.Status.Trial != TrialHolder.Node || step is not Step.Wait wait)
+        if (task.Status.Trial == TrialHolder.None || step is not Step.Wait wait)
             return step;
         var end = task.Status.Timestamp + task.Assignment.Trial;
         return end <= now || wait.Until < end ? step : new Step.Wait(end) { IsWatching = true };

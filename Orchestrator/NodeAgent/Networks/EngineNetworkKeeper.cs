@@ -8,6 +8,7 @@ namespace Orchestrator.NodeAgent.Networks;
 internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetworks known)
 {
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RepairInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>Batches repair-only syncs, which would otherwise slow the engine while it starts tasks.</summary>
@@ -29,7 +30,9 @@ internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetwo
     {
         while (true)
         {
-            await _changed.WaitAsync(ct);
+            // No task would restore an attachable network that docker network prune has removed.
+            var hasAttachable = known.Told?.Networks.Values.Any(network => network.Attachable) == true;
+            await (hasAttachable ? _changed.WaitAsync(RepairInterval, ct) : _changed.WaitAsync(ct));
             await _urgent.WaitAsync(RepairDelay, ct);
             if (known.Told is { } desired && !await TrySyncAsync(desired, ct))
             {

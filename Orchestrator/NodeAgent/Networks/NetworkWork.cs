@@ -399,7 +399,8 @@ internal sealed partial class NetworkWork : IDisposable
         IReadOnlyDictionary<IPAddress, IPAddress> primaries, CancellationToken ct)
     {
         var view = intent.View;
-        var leaving = AddressesOf(view.Tasks.Values.Where(task => !task.Serves).SelectMany(task => task.Addresses));
+        var leaving = AddressesOf(
+            view.Tasks.Values.Where(task => !task.Serves && !task.IsOnTrial).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
         known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Networks)
             .Select(joined => new NetworkAddress

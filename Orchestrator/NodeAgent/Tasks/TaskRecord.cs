@@ -213,6 +213,7 @@ public sealed record TaskRecord
         || (Status.State == known.State
             && Status.Error == known.Error
             && Status.Message == known.Message
+            && Status.IsOnTrial == known.IsOnTrial
             && Status.Suspension == known.Suspension
             && Status.Restarts == known.Restarts
             && Status.IsPrimary == known.IsPrimary

@@ -261,7 +261,8 @@ public static class TaskStepper
                 Error = status.Error.Length > 0 ? status.Error : $"not ready: {status.Message}",
             };
         status = PodView.Apply(task, seen, PortDetector.Apply(task, running, status, now));
-        return TaskTrial.Apply(task, status, now);
+        var isChecked = seen.Container.Health != ContainerHealth.None || HasReadyProbe(task);
+        return TaskTrial.Apply(task, status, isChecked, now);
     }
 
     private static string ReadinessError(TaskRecord task, Step.Probe? probe)

@@ -21,7 +21,7 @@ internal sealed class RaftLog
     private ulong _inFlight;
 
     /// <summary>Caches the last <see cref="Slice"/>, so that peers at the same index share one array.</summary>
-    private (ulong From, ulong Last, ImmutableArray<LogEntry> Entries) _recent = (0, 0, []);
+    private ((ulong, ulong, int, int) Query, ImmutableArray<LogEntry> Entries) _recent = (default, []);
 
     /// <param name="snapshot">the last entry included in the restored state</param>
     /// <param name="entries">durable and contiguous, starting no later than the snapshot's index plus one</param>
@@ -81,7 +81,7 @@ internal sealed class RaftLog
         Invariant.Require(index > Base.Index, "what is dropped was committed and cannot be cut");
         var keep = OffsetOf(index);
         _entries.RemoveRange(keep, _entries.Count - keep);
-        _recent = (0, 0, []);
+        _recent = (default, []);
         Durable = Math.Min(Durable, index - 1);
         _submitted = Math.Min(_submitted, index - 1);
         _inFlight = Math.Min(_inFlight, index - 1);
@@ -102,7 +102,7 @@ internal sealed class RaftLog
     public void StartAt(LogPosition snapshot)
     {
         _entries.Clear();
-        _recent = (0, 0, []);
+        _recent = (default, []);
         Base = snapshot;
         Durable = _submitted = _inFlight = snapshot.Index;
     }
@@ -122,12 +122,13 @@ internal sealed class RaftLog
     /// <param name="limit">the last index that may be included</param>
     public ImmutableArray<LogEntry> Slice(ulong from, ulong limit, int maxBytes, int maxEntries)
     {
-        if (_recent.From == from && _recent.Last == limit)
+        var query = (from, limit, maxBytes, maxEntries);
+        if (_recent.Query == query)
             return _recent.Entries;
         var count = 0;
         for (long bytes = 0; from + (ulong)count <= limit && count < maxEntries && bytes < maxBytes; count++)
             bytes += CostOf(At(from + (ulong)count).Payload.Length);
-        _recent = (from, limit, Copy(from, count));
+        _recent = (query, Copy(from, count));
         return _recent.Entries;
     }
 

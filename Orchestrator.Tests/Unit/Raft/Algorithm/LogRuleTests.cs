@@ -19,6 +19,14 @@ public sealed class LogRuleTests
     ];
 
     [Test]
+    public void A_limited_slice_does_not_shorten_the_next_one()
+    {
+        var log = new RaftLog(default, [new(1, 1, EntryKind.Empty, default), new(2, 1, EntryKind.Empty, default)]);
+        Assert.That(log.Slice(1, 2, int.MaxValue, maxEntries: 1), Has.Length.EqualTo(1));
+        Assert.That(log.Slice(1, 2, int.MaxValue, int.MaxValue), Has.Length.EqualTo(2));
+    }
+
+    [Test]
     public void Entries_are_acknowledged_only_when_they_are_durable()
     {
         var one = Follower(term: 1);

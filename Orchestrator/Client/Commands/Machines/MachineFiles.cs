@@ -14,6 +14,7 @@ internal static class MachineFiles
         "98a78df5826acffa51374b9925432a30c990b600e5c35ec2e4c8230964482faa",
         "4b824bbb39105f4f39dc6c08cfa4fae9797cc7db5f0e6df079e23309595d0031",
         "c55b4f498c1af381ff7c43afc05bbb999727280a2518b24ec3b3e24d598e4a38",
+        "cbb50a11480860ba6e33cf83b59819c0c89fa03f0214ef783deb792f10fdf998",
     ];
 
     public static string Script => Read("host.sh");

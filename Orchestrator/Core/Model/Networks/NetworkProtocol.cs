@@ -270,11 +270,11 @@ public sealed record RoutedTask
     /// <summary>Nodes before version 0.5 use the route's own port and protocol.</summary>
     [Key(17)] public ImmutableArray<RouteTarget> Targets { get; init; } = [];
 
-    /// <summary>
-    /// Its replacement is in its trial period, so proxies use this task only if no other can be reached. Proxies before
-    /// version 0.5 balance over both, as in any start-first update.
-    /// </summary>
+    /// <summary>Its successor is on trial, so proxies use it only if no other task can be reached.</summary>
     [Key(18)] public bool IsStandby { get; init; }
+
+    /// <summary>Proxies from version 0.5 on send requests to it, although it is not marked as serving.</summary>
+    [Key(19)] public bool IsOnTrial { get; init; }
 
     /// <summary>True for a standalone container that is attached to the network.</summary>
     public bool IsGuest => string.IsNullOrEmpty(Service.Value);

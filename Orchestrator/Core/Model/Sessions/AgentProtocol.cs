@@ -216,6 +216,12 @@ public sealed record Assignment
     /// </summary>
     [Key(29)] public bool MustListen { get; init; }
 
+    /// <summary>
+    /// The old tasks stay until the <see cref="Trial"/> ends, so a task that has passed a health check or probe counts
+    /// as running at once. Agents before version 0.5 keep it in Starting instead.
+    /// </summary>
+    [Key(30)] public bool HasStandby { get; init; }
+
     /// <summary><c>service.slot.taskid</c>, or <c>service.nodeid.taskid</c> for slot 0.</summary>
     public string TaskName => $"{ServiceName}.{(Slot == 0 ? NodeId.Value : Slot)}.{TaskId}";
 }

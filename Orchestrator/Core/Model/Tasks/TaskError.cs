@@ -40,10 +40,13 @@ public enum TaskErrorKind
     EngineEvent = 4,
 }
 
-/// <summary>The component that keeps a ready task in Starting for its <see cref="Assignment.Trial"/>.</summary>
+/// <summary>What protects the clients from a new task during its <see cref="Assignment.Trial"/>.</summary>
 public enum TrialHolder
 {
     None = 0,
     Node = 1,
     Leader = 2,
+
+    /// <summary>The task already runs, and a standby covers it. See <see cref="Assignment.HasStandby"/>.</summary>
+    Standby = 3,
 }

@@ -114,6 +114,9 @@ public sealed record TaskStatus
 
     public TrialHolder Trial => StoredTrial == TrialHolder.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
 
+    /// <summary>The task has run, but its node has not confirmed that it has passed its trial.</summary>
+    public bool IsOnTrial => StoredTrial == TrialHolder.Standby;
+
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>
     public TaskState CurrentState => IsRestarting && State == TaskState.Running ? TaskState.Starting : State;
 

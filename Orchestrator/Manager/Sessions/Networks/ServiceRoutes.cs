@@ -55,12 +55,15 @@ internal sealed record ServiceRoutes
         if (sent is not null && service is not null && isLastResort)
             sent = WithoutServingTask(state, service, sent);
         var standbys = stored is null ? [] : StandbyTrial.Standbys(state, stored);
+        var onTrial = stored is null ? [] : StandbyTrial.OnTrial(state, stored);
         foreach (var task in state.TasksOf(id).Values)
         {
             if (RowOf(state, task, service, isLastResort) is not { } row)
                 continue;
             if (standbys.Contains(task.Id))
                 row = row with { IsStandby = true };
+            else if (row.Serves && !isLastResort && onTrial.Contains(task.Id))
+                row = row with { Serves = false, IsOnTrial = true };
             tasks.Add(task.IsIsolated ? Isolated(row) : SlotPorts.Restrict(row, service));
             networks.UnionWith(row.Addresses.Select(address => address.Network.Value));
             isPublished |= IsPublishedBy(state.SpecOf(task), isRemoved: service is null);
@@ -323,6 +326,7 @@ internal sealed record ServiceRoutes
     private static bool AreEqual(RoutedTask left, RoutedTask other) =>
         left.Serves == other.Serves && left.Node == other.Node && left.Name == other.Name
         && left.IsTakingOver == other.IsTakingOver && left.IsStandby == other.IsStandby
+        && left.IsOnTrial == other.IsOnTrial
         && left.HttpPort == other.HttpPort && left.Revision == other.Revision && left.IsSuspended == other.IsSuspended
         && left.IsWanted == other.IsWanted && left.Aliases.AsSpan().SequenceEqual(other.Aliases.AsSpan())
         && left.Addresses.AsSpan().SequenceEqual(other.Addresses.AsSpan())

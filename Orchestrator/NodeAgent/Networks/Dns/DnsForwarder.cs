@@ -133,7 +133,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
             byte[]? reply;
             do
                 reply = isStream ? await DnsStream.ReadAsync(socket, ct) : await ReceiveAsync(socket, ct);
-            while (reply is not null && !Matches(reply, message, query));
+            while (reply is not null && !IsReplyTo(reply, message, query));
             if (reply is null)
                 return null;
 
@@ -162,7 +162,7 @@ internal sealed class DnsForwarder(HelperFile<ImmutableArray<IPEndPoint>> server
         return buffer[..length];
     }
 
-    private static bool Matches(byte[] reply, byte[] message, DnsQuery query) =>
+    private static bool IsReplyTo(byte[] reply, byte[] message, DnsQuery query) =>
         DnsQuery.Parse(reply) is { } answered && DnsQuery.IsReply(reply)
         && reply.AsSpan(0, 2).SequenceEqual(message.AsSpan(0, 2))
         && answered.End == query.End && answered.Type == query.Type
