@@ -2,7 +2,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft.Algorithm;
 
-/// <summary>Times are in ticks. The caller of <see cref="RaftCore.Tick"/> defines the tick length.</summary>
+/// <summary>Times are in ticks. The caller of <see cref="RaftCore.Tick()"/> defines the tick length.</summary>
 internal sealed record RaftOptions
 {
     public required MemberId Self { get; init; }

@@ -54,7 +54,7 @@ internal static partial class UnreachablePeers
         ];
     }
 
-    private static ILookup<string?, (string? Kind, string? Name)> RolesByAccount(IEnumerable<Field> bindings) => (
+    private static ILookup<string, (string? Kind, string? Name)> RolesByAccount(IEnumerable<Field> bindings) => (
         from binding in bindings
         from subject in binding["subjects"].Items
         where subject["kind"].Text == "ServiceAccount"

@@ -1,5 +1,4 @@
 using Orchestrator.NodeAgent.Networks.Dns;
-using Orchestrator.NodeAgent.Networks.DockerPlugin;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 
