@@ -1,3 +1,4 @@
+using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Sessions;
@@ -90,6 +91,20 @@ public sealed class SiteUpdateTests
         ChangeStatus(OnTrial()[0], status => status with { StoredTrial = TrialHolder.None });
         Finish();
         Assert.That((Serving().Length, Serving().Intersect(old).Count(), Standbys().Length), Is.EqualTo((replicas, 0, 0)));
+    }
+
+    [Test]
+    public void The_end_of_a_trial_wakes_the_controller()
+    {
+        Start(1);
+        Update();
+        StartOnTrial();
+        var (before, id) = (_plane.State, OnTrial().Single());
+
+        ChangeStatus(id, status => status with { StoredTrial = TrialHolder.None });
+
+        var change = new StateChange(_plane.State, [new ChangedKey(Table.Tasks, id.Value)]);
+        Assert.That(new ServiceController().KeysOf(change, before), Does.Contain(_id.Value));
     }
 
     [Test]
