@@ -300,10 +300,23 @@ public sealed class PushedImageLabTests
     private async Task<string[]> OnEachHostAsync(params string[] arguments) =>
         [.. (await Task.WhenAll(Hosts.Select(host => _cluster.Lab.DockerAsync(host, arguments)))).SelectMany(Lines).Order()];
 
-    private Task<string[]> WaitVersionsAsync(params string[] expected) => Eventually.Get(
-        $"containers with the versions {string.Join(", ", expected)}",
-        async () => (await Task.WhenAll(Hosts.Select(VersionsAsync))).SelectMany(versions => versions).ToArray(),
-        versions => versions.SequenceEqual(expected));
+    private async Task WaitVersionsAsync(params string[] expected)
+    {
+        try
+        {
+            await Eventually.Get(
+                $"containers with the versions {string.Join(", ", expected)}",
+                async () => (await Task.WhenAll(Hosts.Select(VersionsAsync))).SelectMany(versions => versions).ToArray(),
+                versions => versions.SequenceEqual(expected));
+        }
+        catch (AssertionException missing)
+        {
+            string[][] commands = [["node", "ls"], ["image", "ls"], ["service", "ls"], ["service", "ps", "--no-trunc", "web"]];
+            var state = await Task.WhenAll(commands.Select(async command => (await _cluster.RunAsync(command)).All));
+            var logs = Hosts.SelectMany(host => Lines(_cluster.Daemon(host).ReadLog()).TakeLast(10));
+            throw new AssertionException(string.Join('\n', [missing.Message, .. state, .. logs]));
+        }
+    }
 
     private async Task<string[]> VersionsAsync(int host)
     {

@@ -115,6 +115,19 @@ public sealed class MetricsEndpointTests
         Assert.That(await LinesAsync(), Does.Contain("swarm_manager_leader 0").And.Contain("swarmnet_managers_spare -1"));
     }
 
+    [Test]
+    public async Task Problems_are_the_announced_ones_unless_the_leader_cannot_store_them()
+    {
+        const string Announced = """swarmnet_problem{kind="service",subject="shop/web",severity="critical"} 1""";
+        await host.ApplyAsync(Change.Create(new OpenProblem { Id = "service/shop/web", IsCritical = true }));
+        Assert.That((await LinesAsync()).Where(line => line.StartsWith("swarmnet_problem")), Is.EqualTo(new[] { Announced }));
+
+        host.Group.Status = FakeGroup.Of(null, FakeGroup.Member("manager1id"), FakeGroup.Member("manager2", isReachable: false));
+        Assert.That(
+            await LinesAsync(),
+            Does.Contain("""swarmnet_problem{kind="quorum",subject="cluster",severity="critical"} 1""").And.Not.Contain(Announced));
+    }
+
     private async Task<string[]> LinesAsync()
     {
         var answer = await host.GetAsync("/metrics");

@@ -20,7 +20,7 @@ internal sealed class StandbyTrial
         if (!UpdateTrials.UsesStandbys(plan.State, service))
             return null;
         var isNew = ServingByVersion(plan.Wanted, service);
-        if (!isNew[false].Any() || isNew[true].Any(task => !task.Status.IsOnTrial))
+        if (!IsUnproven(isNew))
             return null;
         var oldSlots = isNew[false].Select(task => task.Place).ToHashSet();
         return new StandbyTrial(
@@ -46,12 +46,15 @@ internal sealed class StandbyTrial
         if (service.UpdateStatus is not { State: UpdateState.Updating or UpdateState.Paused })
             return [];
         var isNew = ServingByVersion(state.TasksOf(service.Id).Values, service);
-        var isUnproven = isNew[false].Any() && isNew[true].All(task => task.Status.IsOnTrial);
-        return isUnproven ? [.. isNew[true].Select(task => task.Id)] : [];
+        return IsUnproven(isNew) ? [.. isNew[true].Select(task => task.Id)] : [];
     }
 
     /// <summary>Whether the update may move past this slot. Limits the extra tasks to twice the parallelism.</summary>
     public bool AllowsNextSlot(TaskSlot slot) => _extraSlots.Contains(slot);
+
+    /// <summary>Old tasks still serve, and no new task has passed its trial.</summary>
+    private static bool IsUnproven(ILookup<bool, ServiceTask> isNew) =>
+        isNew[false].Any() && isNew[true].All(task => task.Status.IsOnTrial);
 
     /// <returns>true for the tasks of the newest template</returns>
     private static ILookup<bool, ServiceTask> ServingByVersion(IEnumerable<ServiceTask> tasks, Service service) => tasks

@@ -44,7 +44,7 @@ internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding
     /// <summary>True for a current outage, false for a risk.</summary>
     public bool IsCritical { get; init; } = Finding.Severity == Severity.Error;
 
-    public string SeverityName => IsCritical ? "critical" : "warning";
+    public string SeverityName => SeverityOf(IsCritical);
 
     /// <summary>The problem also appears briefly in normal operation, such as during a reboot.</summary>
     public bool MayBeTransient { get; init; } = true;
@@ -55,6 +55,8 @@ internal sealed record Problem(ProblemKind Kind, string Subject, Finding Finding
     public Service? Service { get; init; }
 
     public Node? Node { get; init; }
+
+    public static string SeverityOf(bool isCritical) => isCritical ? "critical" : "warning";
 
     public static Problem Of(ProblemKind kind, Node node, Finding finding) =>
         new(kind, node.Key, finding) { Node = node };

@@ -42,7 +42,7 @@ internal static class StateGauges
         Count("swarmnet_raft_applied_index",
             "Index of the last Raft log entry applied on this manager", state => (long)state.Index);
         meter.CreateObservableGauge("swarmnet_problem", () => context.Manager is { } manager ? Problems(manager) : None,
-            null, "1 for each current problem of the cluster");
+            null, "1 for each open problem of the cluster");
         meter.CreateObservableGauge("swarmnet_managers_spare",
             () => context.Manager is { } manager ? [new Measurement<long>(manager.Group.Status.Margin)] : None,
             null, "Managers that can fail without loss of quorum; negative if quorum is lost");
@@ -55,11 +55,21 @@ internal static class StateGauges
                 null, help);
     }
 
-    private static IEnumerable<Measurement<long>> Problems(ManagerContext manager) =>
-        ClusterProblems.Of(manager.Store.Current, manager.Group.Status, manager.Time.GetUtcNow()).Select(problem =>
-            new Measurement<long>(
-                1, Label("kind", problem.KindName), Label("subject", problem.Subject),
-                Label("severity", problem.SeverityName)));
+    /// <summary>Reads the problems that the leader has stored, because an evaluation reads every task.</summary>
+    private static IEnumerable<Measurement<long>> Problems(ManagerContext manager)
+    {
+        var (state, group) = (manager.Store.Current, manager.Group.Status);
+        var canStore = state.Level >= Formats.Version05 && group.Margin >= 0;
+        var problems = canStore
+            ? state.All(StoredKinds.Problems).Values.Select(open => (open.Id, open.IsCritical))
+            : ClusterProblems.Of(state, group, manager.Time.GetUtcNow()).Select(found => (found.Id, found.IsCritical));
+        return
+            from problem in problems
+            let id = problem.Id.Split('/', 2)
+            select new Measurement<long>(
+                1, Label("kind", id[0]), Label("subject", id[1]),
+                Label("severity", Problem.SeverityOf(problem.IsCritical)));
+    }
 
     /// <summary>Reports every state, including zero counts, as Docker does.</summary>
     private static IEnumerable<Measurement<long>> Nodes(StateSnapshot state)
