@@ -39,12 +39,9 @@ internal static class MemoryVictims
         var protectedLevel = tasks.Values.Where(task => IsInCooldown(context, task))
             .Min(task => (int?)Priority.Of(state, task).Level);
         var gate = new AvailabilityGate(state, context.Now);
-        Victim[] victims =
-        [
-            .. tasks.Values.Select(task => AsVictim(context, task)).OfType<Victim>()
-                .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= protectedLevel))
-                .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null),
-        ];
+        var victims = tasks.Values.Select(task => AsVictim(context, task)).OfType<Victim>()
+            .Where(victim => victim.Excess >= MinExcess && !(victim.Level >= protectedLevel))
+            .Where(victim => gate.ReasonToWait([victim.Task], StopCause.MemoryPressure) is null).ToArray();
         // If all of them together cannot end the shortage, its cause is outside the tasks that may be evicted.
         if (victims.Sum(victim => victim.Used) < report.MemoryShortage)
             return null;

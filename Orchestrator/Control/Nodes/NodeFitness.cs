@@ -51,12 +51,9 @@ internal static class NodeFitness
         var state = plan.State;
         if (task is not { Run: 0, Status.State: TaskState.Running } || !IsDrained(state, task))
             return false;
-        if (DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!) is { } deadline)
-        {
-            if (deadline <= plan.Now)
-                return false;
-            plan.WakeAt(deadline);
-        }
+        var deadline = DrainEvictionOf(task)?.At + Draining.ExplicitDeadlineOf(state.Node(task.NodeId!.Value)!);
+        if (deadline is not null && plan.IsDue(deadline.Value))
+            return false;
         if (StaysWithOwner(state, task))
             return true;
         // A down node would stop the task when it returns, regardless of the other replicas' state by then.
@@ -92,12 +89,8 @@ internal static class NodeFitness
         if (plan.State.Node(task.NodeId!.Value) is not { } node
             || plan.State.Service(task.ServiceId) is not { } service)
             return true;
-        if (Rescheduling.Of(service.Spec, plan.State.Cluster?.Spec) is not { } wait)
-            return false;
-        if (node.Status.Since + wait <= plan.Now)
-            return true;
-        plan.WakeAt(node.Status.Since + wait);
-        return false;
+        return Rescheduling.Of(service.Spec, plan.State.Cluster?.Spec) is { } wait
+            && plan.IsDue(node.Status.Since + wait);
     }
 
     /// <summary>
@@ -125,10 +118,7 @@ internal static class NodeFitness
         if (DrainEvictionOf(task) is not { } eviction)
             return true;
         var deadline = eviction.At + Draining.DeadlineOf(plan.State.Node(task.NodeId!.Value)!);
-        if (!eviction.Gentle || deadline <= plan.Now)
-            return false;
-        plan.WakeAt(deadline);
-        return true;
+        return eviction.Gentle && !plan.IsDue(deadline);
     }
 
     /// <summary>

@@ -80,7 +80,8 @@ internal sealed class QueueRun
     {
         var queue = _shares.Of(group.Request.Spec.Namespace);
         var members = _tasks[group.From..group.To];
-        _oldest[group.Key] = members.Min(WaitsSince);
+        // Excludes the restart delay, whose backoff then also slows a failing task's preemptions.
+        _oldest[group.Key] = members.Min(Restarts.EarliestStartOf);
         var categories = Array.ConvertAll(members, task => CategoryOf(task, group));
         var next = group.From;
         for (var category = Category.Nominated; category <= Category.Queued; category++)
@@ -104,10 +105,6 @@ internal sealed class QueueRun
                 _backlogs.Add(queue, new([part]));
         }
     }
-
-    /// <summary>Excludes the restart delay, whose backoff then also slows a failing task's preemptions.</summary>
-    private static DateTimeOffset WaitsSince(ServiceTask task) =>
-        task.Restart?.NotBefore > task.Meta.CreatedAt ? task.Restart.NotBefore : task.Meta.CreatedAt;
 
     private Category CategoryOf(ServiceTask task, TaskGroup group)
     {

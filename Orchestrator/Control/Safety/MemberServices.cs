@@ -16,11 +16,8 @@ internal static class MemberServices
         if (!IsCandidate(state, service))
             return [];
         var (stack, image) = (StackOf(service), RepositoryOf(service));
-        Service[] similar =
-        [
-            .. state.Unscoped.Services.Values.Where(other => other.Namespace == service.Namespace
-                && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image),
-        ];
+        var similar = state.Unscoped.Services.Values.Where(other => other.Namespace == service.Namespace
+            && StackOf(other) == stack && IsCandidate(state, other) && RepositoryOf(other) == image).ToArray();
         var writers = similar.SelectMany(DataOf, (one, source) => (one, source))
             .ToLookup(writer => writer.source, writer => writer.one);
         var members = Array.FindAll(similar, one => DataOf(one)

@@ -47,7 +47,7 @@ internal sealed class Candidate
     /// <summary>The allocatable resources.</summary>
     public NodeResources Capacity { get; }
 
-    /// <summary>A tie-breaker that is stable across runs.</summary>
+    /// <summary>Stable across runs.</summary>
     public ulong Tie { get; }
 
     /// <summary>The task limit for new placements. The node may already run more: see <see cref="SlotsOf"/>.</summary>

@@ -48,7 +48,6 @@ internal sealed class CandidateTable
     /// <summary>A unique number for a group of tasks.</summary>
     public long NextGroup() => ++_groups;
 
-    /// <summary>Advances to the next snapshot.</summary>
     /// <returns>false if the set of nodes or the overcommit changed; the table must then be rebuilt</returns>
     public bool TryFollow(StateSnapshot state, UsageSnapshot? usage = null)
     {

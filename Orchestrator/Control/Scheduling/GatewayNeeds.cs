@@ -3,7 +3,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Keeps tasks off nodes whose swarmnet version has no HTTP proxy. Pure.</summary>
+/// <summary>Keeps tasks off nodes of version 0.2 or earlier, which have no HTTP proxy. Pure.</summary>
 internal static class GatewayNeeds
 {
     /// <summary>

@@ -96,11 +96,8 @@ internal static class Grants
 
     private static IEnumerable<GenericResource> UnitsFor(GenericResource wanted, Node node, NodeUsage usage)
     {
-        GenericResource[] named =
-        [
-            .. node.Description.Resources.Generic
-                .Where(unit => unit.Kind == wanted.Kind && unit.Unit.Length > 0),
-        ];
+        var named = node.Description.Resources.Generic
+            .Where(unit => unit.Kind == wanted.Kind && unit.Unit.Length > 0).ToArray();
         return named.Length == 0 ? [wanted] : named.Where(unit => !usage.HasUnit(unit))
             .OrderBy(unit => unit.Unit, StringComparer.Ordinal).Take((int)Math.Min(wanted.Count, int.MaxValue));
     }

@@ -33,8 +33,7 @@ internal sealed class GroupNodes
     /// <summary>Per node, the number of other services of the same database cluster; null if there are none.</summary>
     private readonly Dictionary<Candidate, int>? _members;
 
-    public GroupNodes(
-        SchedulingRequest request, CandidateTable table, Colocation neighbours, RunNetworks networks)
+    public GroupNodes(SchedulingRequest request, CandidateTable table, Colocation neighbours, RunNetworks networks)
     {
         (Request, _table, _group, Networks) = (request, table, table.NextGroup(), networks);
         if (request.Strategy == SchedulingStrategy.Usage)
@@ -71,7 +70,6 @@ internal sealed class GroupNodes
     /// <summary>The nodes with group-specific state.</summary>
     public IReadOnlyList<Candidate> Known => _known;
 
-    /// <summary>The grant of the last placed task.</summary>
     public TaskGrant? LastGrant { get; private set; }
 
     /// <summary>Loads the service's task counts and recent failures from the state.</summary>

@@ -18,7 +18,7 @@ internal enum FilterScope
     Fixed,
 
     /// <summary>The node's free capacity: can change from pass to fail during a run, but not back.</summary>
-    Room,
+    Capacity,
 
     /// <summary>Also depends on where the tasks of the group are placed.</summary>
     Group,
@@ -47,35 +47,14 @@ internal static class NodeFilters
 {
     public static ImmutableArray<NodeFilter> All { get; } =
     [
-        new("lost network", FilterScope.Cluster, (group, _) => group.Request.LostNetwork is null,
-            (group, _) => $"{NetworkRefusals.LostNetwork(group)}")
-        {
-            Wakes = WakeEvents.None,
-            Detail = (group, _) => NetworkRefusals.LostNetwork(group),
-        },
-        new("encryption", FilterScope.Cluster, CanBeEncrypted, (group, _) => $"{NetworkRefusals.Encryption(group)}")
-        {
-            Wakes = WakeEvents.NodeNetworks,
-            Detail = (group, _) => NetworkRefusals.Encryption(group),
-        },
-        new("addresses", FilterScope.Cluster, HasAddresses, (group, _) => $"{NetworkRefusals.Addresses(group)}")
-        {
-            Wakes = WakeEvents.TaskEnds,
-            Detail = (group, _) => NetworkRefusals.Addresses(group),
-        },
-        new("published ports", FilterScope.Cluster, HasPortsInCluster,
-            (group, _) => $"{NetworkRefusals.PublishedPort(group)}")
-        {
-            Wakes = WakeEvents.TaskEnds,
-            Detail = (group, _) => NetworkRefusals.PublishedPort(group),
-        },
+        ClusterFilter("lost network", (group, _) => group.Request.LostNetwork is null,
+            WakeEvents.None, NetworkRefusals.LostNetwork),
+        ClusterFilter("encryption", CanBeEncrypted, WakeEvents.NodeNetworks, NetworkRefusals.Encryption),
+        ClusterFilter("addresses", HasAddresses, WakeEvents.TaskEnds, NetworkRefusals.Addresses),
+        ClusterFilter("published ports", HasPortsInCluster, WakeEvents.TaskEnds, NetworkRefusals.PublishedPort),
         // The scheduler only tries the nodes that have the volumes; this filter explains why.
-        new("volumes", FilterScope.Slot, (group, candidate) => group.Data.MissingOn(candidate.Node.Id) is null,
-            (_, n) => $"volume not on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.Volumes,
-            Detail = (group, candidate) => group.Data.MissingOn(candidate.Node.Id)!.Detail,
-        },
+        Filter("volumes", FilterScope.Slot, HasVolumes, "volume not on",
+            WakeEvents.Volumes, (group, candidate) => group.Data.MissingOn(candidate.Node.Id)!.Detail),
         new("ready", FilterScope.Fixed, IsReady, (_, n) => $"{Nodes(n)} not available for new tasks")
         {
             Wakes = WakeEvents.NodeReady,
@@ -84,96 +63,48 @@ internal static class NodeFilters
         PressureAllowance.Disk,
         PressureAllowance.Memory,
         SecurityFilters.ProcessRuntime,
-        new("resources", FilterScope.Room, HasResources, (_, n) => $"insufficient resources on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.TaskEnds | WakeEvents.Capacity,
-            Detail = RefusalDetails.Resources,
-        },
-        new("constraints", FilterScope.Fixed, MeetsConstraints,
-            (_, n) => $"scheduling constraints not satisfied on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeLabels,
-            Detail = RefusalDetails.Constraints,
-        },
-        new("affinities", FilterScope.Group, MeetsAffinities, (_, n) => $"affinities not satisfied on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.TaskPlaced | WakeEvents.TaskEnds | WakeEvents.NodeLabels | WakeEvents.NodeContent
+        Filter("resources", FilterScope.Capacity, HasResources, "insufficient resources on",
+            WakeEvents.TaskEnds | WakeEvents.Capacity, RefusalDetails.Resources),
+        Filter("constraints", FilterScope.Fixed, MeetsConstraints, "scheduling constraints not satisfied on",
+            WakeEvents.NodeLabels, RefusalDetails.Constraints),
+        Filter("affinities", FilterScope.Group, MeetsAffinities, "affinities not satisfied on",
+            WakeEvents.TaskPlaced | WakeEvents.TaskEnds | WakeEvents.NodeLabels | WakeEvents.NodeContent
                 | WakeEvents.NodeReady,
-            Detail = RefusalDetails.Affinities,
-        },
-        new("platform", FilterScope.Fixed, MatchesPlatform, (_, n) => $"unsupported platform on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeLabels,
-            Detail = RefusalDetails.Platform,
-        },
-        new("plugins", FilterScope.Fixed, HasPlugins, (_, n) => $"missing plugin on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeContent,
-            Detail = RefusalDetails.Plugins,
-        },
-        new("networks", FilterScope.Fixed, SupportsNetworks, (_, n) => $"networking unavailable on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeNetworks,
-            Detail = (_, candidate) => NetworkRefusals.Node(candidate.Node),
-        },
-        new("pull policy", FilterScope.Fixed, SupportsPullPolicy, (_, n) => $"unsupported pull policy on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeReady,
-            Detail = (_, candidate) => RefusalDetails.PullPolicy(candidate),
-        },
-        new("pushed image", FilterScope.Fixed, RunsPushedImages, (_, n) => $"pushed images not supported on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeLabels,
-            Detail = (_, candidate) => RefusalDetails.PushedImages(candidate),
-        },
+            RefusalDetails.Affinities),
+        Filter("platform", FilterScope.Fixed, MatchesPlatform, "unsupported platform on",
+            WakeEvents.NodeLabels, RefusalDetails.Platform),
+        Filter("plugins", FilterScope.Fixed, HasPlugins, "missing plugin on",
+            WakeEvents.NodeContent, RefusalDetails.Plugins),
+        Filter("networks", FilterScope.Fixed, SupportsNetworks, "networking unavailable on",
+            WakeEvents.NodeNetworks, (_, candidate) => NetworkRefusals.Node(candidate.Node)),
+        Filter("pull policy", FilterScope.Fixed, SupportsPullPolicy, "unsupported pull policy on",
+            WakeEvents.NodeReady, (_, candidate) => RefusalDetails.PullPolicy(candidate)),
+        Filter("pushed image", FilterScope.Fixed, RunsPushedImages, "pushed images not supported on",
+            WakeEvents.NodeLabels, (_, candidate) => RefusalDetails.PushedImages(candidate)),
         SecurityFilters.Version,
         SecurityFilters.HostAccess,
-        new("secrets and configs", FilterScope.Fixed, SupportsFiles,
-            (_, n) => $"secrets and configs not supported on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeReady,
-            Detail = (_, candidate) => RefusalDetails.Files(candidate),
-        },
-        new("templates", FilterScope.Fixed, SupportsConditions, (_, n) => $"unsupported template on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeReady,
-            Detail = (_, candidate) => RefusalDetails.Conditions(candidate),
-        },
-        new("version", FilterScope.Fixed, (group, candidate) => MissingFeature(group, candidate) is null,
-            (_, n) => $"swarmnet is too old on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.NodeReady,
-            Detail = (group, candidate) => RefusalDetails.Version(candidate, MissingFeature(group, candidate)!),
-        },
-        new("ports", FilterScope.Group, HasPortsFree, (_, n) => $"host-mode port already in use on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.TaskEnds | WakeEvents.NodeLabels,
-            Detail = RefusalDetails.Ports,
-        },
-        new("replicas", FilterScope.Group, IsBelowMaxReplicas,
-            (_, n) => $"max replicas per node limit exceeded on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.TaskEnds,
-            Detail = RefusalDetails.Replicas,
-        },
-        new("dependencies", FilterScope.Group, MeetsDependencies,
-            (_, n) => $"no task to share a network or volumes with on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.TaskPlaced | WakeEvents.TaskEnds,
-            Detail = RefusalDetails.Dependencies,
-        },
-        new("slots", FilterScope.Room, HasSlot, (_, n) => $"no free slot on {Nodes(n)}")
-        {
-            Wakes = WakeEvents.TaskEnds | WakeEvents.NodeLabels,
-            Detail = (_, candidate) => RefusalDetails.Slots(candidate),
-        },
+        Filter("secrets and configs", FilterScope.Fixed, SupportsFiles, "secrets and configs not supported on",
+            WakeEvents.NodeReady, (_, candidate) => RefusalDetails.Files(candidate)),
+        Filter("templates", FilterScope.Fixed, SupportsConditions, "unsupported template on",
+            WakeEvents.NodeReady, (_, candidate) => RefusalDetails.Conditions(candidate)),
+        Filter("version", FilterScope.Fixed, (group, candidate) => MissingFeature(group, candidate) is null,
+            "swarmnet is too old on", WakeEvents.NodeReady,
+            (group, candidate) => RefusalDetails.Version(candidate, MissingFeature(group, candidate)!)),
+        Filter("ports", FilterScope.Group, HasPortsFree, "host-mode port already in use on",
+            WakeEvents.TaskEnds | WakeEvents.NodeLabels, RefusalDetails.Ports),
+        Filter("replicas", FilterScope.Group, IsBelowMaxReplicas, "max replicas per node limit exceeded on",
+            WakeEvents.TaskEnds, RefusalDetails.Replicas),
+        Filter("dependencies", FilterScope.Group, MeetsDependencies, "no task to share a network or volumes with on",
+            WakeEvents.TaskPlaced | WakeEvents.TaskEnds, RefusalDetails.Dependencies),
+        Filter("slots", FilterScope.Capacity, HasSlot, "no free slot on",
+            WakeEvents.TaskEnds | WakeEvents.NodeLabels, (_, candidate) => RefusalDetails.Slots(candidate)),
     ];
 
     public static ImmutableArray<NodeFilter> Cluster { get; } = Of(FilterScope.Cluster);
 
     public static ImmutableArray<NodeFilter> Fixed { get; } = Of(FilterScope.Fixed);
 
-    public static ImmutableArray<NodeFilter> Room { get; } = Of(FilterScope.Room);
+    public static ImmutableArray<NodeFilter> Room { get; } = Of(FilterScope.Capacity);
 
     public static ImmutableArray<NodeFilter> Group { get; } = Of(FilterScope.Group);
 
@@ -188,6 +119,21 @@ internal static class NodeFilters
                 return filter;
         return null;
     }
+
+    /// <param name="message">is followed by the number of rejected nodes</param>
+    private static NodeFilter Filter(string name, FilterScope scope, Func<GroupNodes, Candidate, bool> passes,
+        string message, WakeEvents wakes, Func<GroupNodes, Candidate, RefusalDetail> detail) =>
+        new(name, scope, passes, (_, count) => $"{message} {Nodes(count)}") { Wakes = wakes, Detail = detail };
+
+    private static NodeFilter ClusterFilter(
+        string name, Func<GroupNodes, Candidate, bool> passes, WakeEvents wakes, Func<GroupNodes, RefusalDetail> why) =>
+        new(name, FilterScope.Cluster, passes, (group, _) => why(group).ToString())
+        {
+            Wakes = wakes, Detail = (group, _) => why(group),
+        };
+
+    private static bool HasVolumes(GroupNodes group, Candidate candidate) =>
+        group.Data.MissingOn(candidate.Node.Id) is null;
 
     private static bool IsReady(GroupNodes group, Candidate candidate) => candidate.Node.IsAvailable;
 
@@ -221,22 +167,18 @@ internal static class NodeFilters
         return true;
     }
 
-    private static bool MeetsDependencies(GroupNodes group, Candidate candidate) =>
-        group.MeetsDependencies(candidate);
+    private static bool MeetsDependencies(GroupNodes group, Candidate candidate) => group.MeetsDependencies(candidate);
 
     private static bool MeetsAffinities(GroupNodes group, Candidate candidate) => group.MeetsAffinities(candidate);
 
     private static bool MatchesPlatform(GroupNodes group, Candidate candidate) =>
         Platforms.MatchAny(group.Request.Platforms, candidate.Node.Description.Platform);
 
-    private static bool HasPlugins(GroupNodes group, Candidate candidate) =>
-        HasPlugins(group.Request, candidate.Node);
-
     /// <summary>A node that reports no plugins is assumed to have all of them.</summary>
-    public static bool HasPlugins(SchedulingRequest request, Node node) =>
-        request.Plugins.IsEmpty
-        || node.Description.Plugins.IsEmpty
-        || request.Plugins.All(wanted => NeededPlugins.IsThere(wanted, node.Description.Plugins));
+    private static bool HasPlugins(GroupNodes group, Candidate candidate) =>
+        group.Request.Plugins.IsEmpty
+        || candidate.Node.Description.Plugins.IsEmpty
+        || group.Request.Plugins.All(wanted => NeededPlugins.IsThere(wanted, candidate.Node.Description.Plugins));
 
     private static bool CanBeEncrypted(GroupNodes group, Candidate candidate) =>
         group.Request.EncryptedNetwork is null || group.Networks.Open.IsEmpty;
@@ -253,6 +195,7 @@ internal static class NodeFilters
         return true;
     }
 
+    /// <summary>Version 0.1 reports no networking, and version 0.2 supports no extra subnets.</summary>
     private static bool SupportsNetworks(GroupNodes group, Candidate candidate)
     {
         if (!group.Request.NamesNetworks)

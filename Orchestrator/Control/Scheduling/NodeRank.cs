@@ -36,9 +36,7 @@ internal readonly record struct NodeRank(int Unmet, long Share, int Tasks, ulong
     /// <summary>As in classic Swarm, only requested resources count. Without any, the task count decides.</summary>
     private static long ShareAfter(SchedulingRequest request, Candidate candidate)
     {
-        if (request.ReservesNothing)
-            return 0;
-        return CpuAfter(request, candidate) + MemoryAfter(request, candidate);
+        return request.ReservesNothing ? 0 : CpuAfter(request, candidate) + MemoryAfter(request, candidate);
     }
 
     /// <summary>Millionths reserved after placement; 0 if the resource is not requested.</summary>

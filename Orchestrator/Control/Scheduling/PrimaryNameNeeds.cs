@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling;
 
-/// <summary>Avoids older nodes, which would forward DNS queries for <c>primary.SERVICE</c> upstream. Pure.</summary>
+/// <summary>Avoids nodes before version 0.4, which forward queries for <c>primary.SERVICE</c> upstream. Pure.</summary>
 internal static class PrimaryNameNeeds
 {
     /// <param name="networks">the task's networks</param>

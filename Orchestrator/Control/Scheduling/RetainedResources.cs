@@ -89,7 +89,7 @@ internal sealed class RetainedResources
         {
             if (task.Restart is null || PredecessorOf(_state, task) is not { } old || !old.Status.State.IsTerminal())
                 continue;
-            var move = MoveOf(moves, old);
+            var move = moves.Find(candidate => IsMovedBy(candidate, old));
             Add(task, old, move?.Target);
             // A move that fails returns to its source.
             if (move is null || move.IsBeforeSwitch)
@@ -104,8 +104,6 @@ internal sealed class RetainedResources
     private bool IsInterrupting(VolumeMove move) => move.Phase == VolumeMovePhase.Starting
         || (move.IsBeforeSwitch && _state.VolumesOn(move.Source).Any(
             copy => copy is { IsActive: true, Hold.StopsTasks: true } && copy.Hold.Operation == move.Id));
-
-    private VolumeMove? MoveOf(List<VolumeMove> moves, ServiceTask task) => moves.Find(move => IsMovedBy(move, task));
 
     private bool IsMovedBy(VolumeMove move, ServiceTask task) => task.NodeId == move.Source
         && AvailabilityGate.WithOwners(_state, task).SelectMany(entry => VolumeMounts.Of(_state, entry))

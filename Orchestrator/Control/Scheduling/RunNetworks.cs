@@ -25,7 +25,6 @@ internal sealed class RunNetworks(StateSnapshot state, TaskAddresses addresses)
 
     public string RemedyFor(SwarmNetwork full) => NetworkGrowth.RemedyFor(state, full);
 
-    /// <summary>Allocates one task's address on each network.</summary>
     public ImmutableArray<NetworkAddress> Take(ImmutableArray<SwarmNetwork> networks) =>
         [.. networks.Select(addresses.Take)];
 

@@ -136,12 +136,7 @@ public sealed class SchedulingController : IController
     /// <summary>Commits only if the pending task and the node are unchanged.</summary>
     private static Transaction Evict(Preempted item, Refused refused, DateTimeOffset now) => new()
     {
-        Changes =
-        [
-            Change.Require(item.Node),
-            WithReason(refused, now),
-            .. item.Victims.Select(Change.Update),
-        ],
+        Changes = [Change.Require(item.Node), WithReason(refused, now), .. item.Victims.Select(Change.Update)],
     };
 
     private static Refused RefusalOf(ServiceTask task, SchedulingDecision decision) =>

@@ -30,6 +30,7 @@ internal sealed class SchedulingRequest
         Branches = placement is null ? [] : [.. placement.Spread.Select(NodeAttribute.Find).OfType<NodeAttribute>()];
         Ports = spec.Endpoint is null ? [] : [.. HostPort.Of(spec)];
         Networks = state.NetworksOf(spec);
+        EncryptedNetwork = Networks.FirstOrDefault(static network => network.Spec.IsEncrypted);
         PortRanges = spec.Endpoint is null ? [] : [.. Grants.RangesOf(spec.Endpoint, areChosen: !Networks.IsEmpty)];
         Plugins = NeededPlugins.Of(spec.Template);
         HasPodFieldsInFiles = TemplatedFiles.UsesPodFields(state, spec.Template);
@@ -83,7 +84,6 @@ internal sealed class SchedulingRequest
     /// </summary>
     public ImmutableArray<Constraint?> Constraints { get; }
 
-    /// <summary>The soft constraints.</summary>
     public ImmutableArray<Constraint> Wishes { get; }
 
     public ImmutableArray<Platform> Platforms { get; }
@@ -99,16 +99,7 @@ internal sealed class SchedulingRequest
     public ImmutableArray<SwarmNetwork> Networks { get; }
 
     /// <summary>The first encrypted network, or null.</summary>
-    public SwarmNetwork? EncryptedNetwork
-    {
-        get
-        {
-            foreach (var network in Networks)
-                if (network.Spec.IsEncrypted)
-                    return network;
-            return null;
-        }
-    }
+    public SwarmNetwork? EncryptedNetwork { get; }
 
     /// <summary>The ID of a network that was removed or unshared since the tasks were created, or null.</summary>
     public string? LostNetwork { get; }

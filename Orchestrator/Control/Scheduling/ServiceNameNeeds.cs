@@ -4,8 +4,8 @@ using Orchestrator.Core.Names;
 namespace Orchestrator.Control.Scheduling;
 
 /// <summary>
-/// Keeps tasks off older nodes that lack support for service names, which are extra DNS names. Such a node would
-/// resolve the name to a service of that name, or not at all. Pure.
+/// Keeps tasks off nodes that lack support for service names, which are extra DNS names: nodes before version 0.3, or
+/// before 0.4 for the name of a slot. They would resolve the name to a service of that name, or not at all. Pure.
 /// </summary>
 internal static class ServiceNameNeeds
 {

@@ -35,16 +35,13 @@ public static class ServiceFiles
         ProblemOf("secret", spec.Template.AllSecrets(), state.Secrets)
         ?? ProblemOf("config", spec.Template.AllConfigs(), state.Configs);
 
-    private static string? ProblemOf<T>(
-        string kind, ImmutableArray<FileReference> named, SortedMap<T> table) where T : TaskFile
+    private static string? ProblemOf<T>(string kind, ImmutableArray<FileReference> named, SortedMap<T> table)
+        where T : TaskFile
     {
         if (named.IsEmpty)
             return null;
-        string[] missing =
-        [
-            .. named.Zip(Resolve(named, table)).Where(pair => pair.First.Name != pair.Second?.Name)
-                .Select(pair => pair.First.Name).Distinct(),
-        ];
+        var missing = named.Zip(Resolve(named, table)).Where(pair => pair.First.Name != pair.Second?.Name)
+            .Select(pair => pair.First.Name).Distinct().ToArray();
         return missing.Length == 0
             ? null
             : $"{kind}{(missing.Length == 1 ? "" : "s")} not found: {string.Join(", ", missing)}";

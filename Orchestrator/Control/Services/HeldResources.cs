@@ -91,10 +91,7 @@ internal static class HeldResources
                 Meta = task.Meta.Touched(now), Status = task.Status with { State = TaskState.Shutdown },
             })));
         var simulated = StateStore.After(state, new Transaction { Changes = [.. shutdowns] }, out _) ?? state;
-        return
-        [
-            .. new Scheduler().Decide(simulated, now, state.Index).Placed
-                .Where(placed => ids.Contains(placed.Task.Id)).Select(placed => placed.Task.Place),
-        ];
+        return new Scheduler().Decide(simulated, now, state.Index).Placed
+            .Where(placed => ids.Contains(placed.Task.Id)).Select(placed => placed.Task.Place).ToHashSet();
     }
 }

@@ -19,7 +19,7 @@ internal static class Reaper
             else if (task.Desired >= TaskState.Shutdown && task.Status.State < TaskState.Assigned)
                 plan.Observe(task, TaskState.Shutdown, "stopped before it was scheduled");
         }
-        foreach (var task in plan.Tasks.Where(task => task.Desired == TaskState.Remove && IsOver(task)))
+        foreach (var task in plan.Tasks.Where(t => t.Desired == TaskState.Remove && t.Status.State.IsTerminal()))
             plan.Delete(task);
         // Most services have no history, and this runs on every task status update.
         if (historyLimit >= 0 && plan.Tasks.Any(IsHistory))
@@ -51,9 +51,8 @@ internal static class Reaper
 
     private static bool HasFailed(ServiceTask task) => task.Status.State is TaskState.Failed or TaskState.Rejected;
 
-    private static bool IsHistory(ServiceTask task) => task.Desired > TaskState.Complete && IsOver(task);
-
-    private static bool IsOver(ServiceTask task) => task.Status.State.IsTerminal();
+    private static bool IsHistory(ServiceTask task) =>
+        task.Desired > TaskState.Complete && task.Status.State.IsTerminal();
 
     private static bool IsOnRemovedNode(TaskPlan plan, ServiceTask task) =>
         !task.Status.State.IsTerminal() && task.NodeId is { } id && plan.State.Node(id) is null;
@@ -72,9 +71,6 @@ internal static class Reaper
                 return false;
             timeout = wait > timeout ? wait : timeout;
         }
-        var orphanAt = status.Since + timeout;
-        if (orphanAt > plan.Now)
-            plan.WakeAt(orphanAt);
-        return orphanAt <= plan.Now;
+        return plan.IsDue(status.Since + timeout);
     }
 }

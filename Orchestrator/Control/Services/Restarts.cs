@@ -109,11 +109,10 @@ internal static class Restarts
         return attempts.Length > max ? attempts[^max..] : attempts;
     }
 
-    public static bool RanStably(ServiceTask ended)
-    {
-        var start = ended.Restart is { } restart && restart.NotBefore > ended.Meta.CreatedAt
-            ? restart.NotBefore
-            : ended.Meta.CreatedAt;
-        return ended.Status.State != TaskState.Rejected && ended.Meta.UpdatedAt - start >= Defaults.StableRun;
-    }
+    public static bool RanStably(ServiceTask ended) =>
+        ended.Status.State != TaskState.Rejected && ended.Meta.UpdatedAt - EarliestStartOf(ended) >= Defaults.StableRun;
+
+    /// <summary>The task's creation, or the end of its restart delay if that is later.</summary>
+    public static DateTimeOffset EarliestStartOf(ServiceTask task) =>
+        task.Restart?.NotBefore > task.Meta.CreatedAt ? task.Restart.NotBefore : task.Meta.CreatedAt;
 }

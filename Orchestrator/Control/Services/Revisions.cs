@@ -16,7 +16,6 @@ internal static class Revisions
 {
     public const string InProgress = "update in progress";
 
-    /// <summary>The status message of a manually requested rollback.</summary>
     public const string AskedFor = ReleasedTexts.RollbackRequested;
 
     /// <summary>The number of newest revisions kept even if no task uses them.</summary>

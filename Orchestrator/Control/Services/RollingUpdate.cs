@@ -174,13 +174,11 @@ internal static class RollingUpdate
     private static void AbandonIfStuck(TaskPlan plan, ServiceTask old, ServiceTask successor)
     {
         var giveUpAt = successor.Meta.CreatedAt + PlacementTimeout;
-        if (successor.Status.State.IsTerminal() || (successor.NodeId is null && giveUpAt <= plan.Now))
+        if (successor.Status.State.IsTerminal() || (successor.NodeId is null && plan.IsDue(giveUpAt)))
         {
             plan.Keep(old, until: plan.Now + MoveCooldown);
             plan.TryStop(successor, StopCause.Duplicate);
         }
-        else if (successor.NodeId is null)
-            plan.WakeAt(giveUpAt);
     }
 
     private static bool IsPrepared(ServiceTask successor) =>

@@ -47,20 +47,13 @@ internal sealed class RolloutRetries(TaskPlan plan, Service service, DateTimeOff
     /// <summary>The slot has used up its retries without getting a ready pod.</summary>
     public bool IsExhausted(ServiceTask task, DateTimeOffset firstFailure) =>
         task is { Status.Serves: false, Suspension: null } && (Restarts.IsLast(plan.State, task)
-            || HasPassed(firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));
+            || plan.IsDue(firstFailure + ServiceOptions.UpdateDeadline.Of(service.Spec)));
 
     private bool IsUpdated(ServiceTask task) => task.Revision == service.TemplateRevision;
 
     private bool IsStable(ServiceTask task)
     {
         var since = task.Status.Restarts > 0 ? task.Meta.UpdatedAt : task.RunningSince ?? task.Meta.UpdatedAt;
-        return task.Status.Serves && HasPassed(since + monitor);
-    }
-
-    private bool HasPassed(DateTimeOffset time)
-    {
-        if (time > plan.Now)
-            plan.WakeAt(time);
-        return time <= plan.Now;
+        return task.Status.Serves && plan.IsDue(since + monitor);
     }
 }

@@ -128,9 +128,9 @@ internal static class Scaling
             .Select(slot => new { slot.Key, Tasks = slot.Value, Node = RunningOn(slot.Value) })
             .OrderByDescending(slot => HasPrimary(slot.Tasks)).ThenBy(slot => slot.Key)
             .Select(slot =>
-                new { slot.Key, slot.Tasks, Copy = slot.Node is { } node ? CountUp(perNode, node) : int.MaxValue })
+                new { slot.Key, slot.Tasks, NthOnNode = slot.Node is { } node ? CountUp(perNode, node) : int.MaxValue })
             .ToArray()
-            .OrderByDescending(slot => slot.Copy)
+            .OrderByDescending(slot => slot.NthOnNode)
             .ThenBy(slot => HasPrimary(slot.Tasks))
             .ThenByDescending(slot => slot.Key)
             .Take(count)

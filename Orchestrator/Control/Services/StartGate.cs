@@ -75,7 +75,7 @@ internal static class StartGate
         }
     }
 
-    /// <summary>Also checks the state, because earlier versions did not record when a task started.</summary>
+    /// <summary>Also checks the state, because version 0.1 did not record when a task started.</summary>
     private static bool HasStarted(StateSnapshot state, Service service) => !service.Spec.Mode.IsJob
         && state.TasksOf(service.Id).Values.Any(
             task => task.RunningSince is not null || task.Status.State == TaskState.Running)

@@ -14,8 +14,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     /// <summary>Blocked stops are polled: no event signals a change in a shared budget, or a restore's end.</summary>
     private static readonly TimeSpan BudgetPoll = TimeSpan.FromSeconds(1);
 
-    private readonly SortedMapBuilder<ServiceTask> _tasks =
-        context.State.TasksOf(service).ToBuilder();
+    private readonly SortedMapBuilder<ServiceTask> _tasks = context.State.TasksOf(service).ToBuilder();
 
     /// <summary>The keys of created, changed and deleted tasks.</summary>
     private readonly SortedSet<string> _touched = new(StringComparer.Ordinal);
@@ -172,7 +171,7 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
             Status = new TaskStatus { State = TaskState.Pending, Timestamp = Now, Message = "pending task scheduling" },
             Restart = restart,
         };
-        // Other tasks are only prepared. RollingUpdate.Promote starts them.
+        // Other tasks are only prepared. RollingUpdate.StartPrepared starts them.
         var startsAtOnce = restart is null && WaitsFor is null && !IsOrdered && !MustRunAlone(revision);
         Put(startsAtOnce ? StopPermit.Started(task) : StopPermit.Held(task));
     }
@@ -182,6 +181,14 @@ internal sealed class TaskPlan(ReconcileContext context, ServiceId service)
     {
         if (_wakeAt is null || at < _wakeAt)
             _wakeAt = at;
+    }
+
+    /// <summary>Whether the time has come. If not, requests a reconciliation for it.</summary>
+    public bool IsDue(DateTimeOffset time)
+    {
+        if (time > Now)
+            WakeAt(time);
+        return time <= Now;
     }
 
     public Decision ToDecision()

@@ -80,7 +80,7 @@ internal static class TemplateIdentity
 
     /// <summary>Pinning the version of a secret or config does not change the tasks.</summary>
     private static ServiceSpec WithoutPins(ServiceSpec spec) =>
-        ServiceFiles.With(spec, first => first with { IsPinned = false });
+        ServiceFiles.With(spec, reference => reference with { IsPinned = false });
 
     private static TaskTemplate Normalize(TaskTemplate template) => template with
     {

@@ -37,7 +37,7 @@ internal sealed class UpToDate(StateSnapshot state, Service service)
         return runsAlike;
     }
 
-    /// <summary>Otherwise an older manager reports the task as outdated, and its clients would wait forever.</summary>
+    /// <summary>Otherwise a manager before 0.4 reports the task as outdated, and its clients wait forever.</summary>
     private static bool HaveSameAliasesAndPorts(ServiceSpec first, ServiceSpec other) =>
         (first.Endpoint?.Ports ?? []).SequenceEqual(other.Endpoint?.Ports ?? [])
         && first.Template.Networks.Zip(other.Template.Networks)

@@ -50,7 +50,7 @@ internal sealed class UpdateProgress
     private bool? _isTrialOver;
     private bool? _keepsOldTasks;
 
-    /// <summary>Null if no update is in progress, or it replaces no task, or an older leader began it.</summary>
+    /// <summary>Null if no update is in progress, or it replaces no task, or version 0.1 began it.</summary>
     private readonly DateTimeOffset? _began;
 
     public UpdateProgress(TaskPlan plan, Service service)
@@ -246,7 +246,7 @@ internal sealed class UpdateProgress
         if (_standbyTrial?.AllowsNextSlot(task.Place) == false)
             return true;
         var delay = Policy.Delay >= Trial || _standbyTrial is not null || IsTrialOver ? Policy.Delay : Trial;
-        return IsNew(task) && task.RunningSince + delay is { } delayEnd && IsFuture(delayEnd);
+        return IsNew(task) && task.RunningSince + delay is { } delayEnd && !_plan.IsDue(delayEnd);
     }
 
     /// <summary>A new task has passed the trial, or no update runs, or the monitor period is shorter.</summary>
@@ -288,9 +288,7 @@ internal sealed class UpdateProgress
     /// <summary>The changes that pause or roll back the update if it has failed; otherwise empty.</summary>
     public ImmutableArray<Change> Failure()
     {
-        if (_began is null || Policy.FailureAction == FailureAction.Continue)
-            return [];
-        if (FailureReason() is not { } reason)
+        if (_began is null || Policy.FailureAction == FailureAction.Continue || FailureReason() is not { } reason)
             return [];
         if (_status!.State == UpdateState.RollbackStarted)
         {
@@ -310,7 +308,7 @@ internal sealed class UpdateProgress
     /// <returns>null unless the update has failed</returns>
     private string? FailureReason()
     {
-        if (_missingNode is not null && !IsFuture(_began!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
+        if (_missingNode is not null && _plan.IsDue(_began!.Value + ServiceOptions.UpdateDeadline.Of(_service.Spec)))
             return $"because {_missingNode}";
         if (_status!.State == UpdateState.Updating && _plan.Wanted.Any(HasLostItsPredecessor)
             && !_plan.State.Nodes.Values.Any(node => PlacementFit.Allows(node, _service.Spec)))
@@ -362,7 +360,7 @@ internal sealed class UpdateProgress
             return false;
         var canaries = NewSlots();
         return canaries.Count >= CanaryCount && canaries.All(
-            task => task.Status.Serves && task.RunningSince + Monitor is { } monitorEnd && !IsFuture(monitorEnd));
+            task => task.Status.Serves && task.RunningSince + Monitor is { } monitorEnd && _plan.IsDue(monitorEnd));
     }
 
     private int CanaryCount => KeepsOldTasks ? Math.Min(SlotCount, _status!.Canary) : _status!.Canary;
@@ -394,7 +392,7 @@ internal sealed class UpdateProgress
         if (_plan.Wanted.Any(task => IsUnfinished(task) && !stuck.Contains(task.Place)))
             return AreCanariesReady() ? SetStatus(AwaitingPromotion(_status)) : null;
         var monitorEnd = _plan.Wanted.Where(IsNew).Max(task => task.RunningSince) + Monitor;
-        if (monitorEnd is { } until && IsFuture(until))
+        if (monitorEnd is { } until && !_plan.IsDue(until))
             return null;
         return SetStatus(Completed(_status, failed, isUnverified) with
         {
@@ -447,11 +445,11 @@ internal sealed class UpdateProgress
                 && !(task.Status.State == TaskState.Complete && Restarts.IsLast(_plan.State, task));
         // A prepared task may start only after its predecessor has stopped, so it fails only if that takes too long.
         if (task is { Desired: TaskState.Ready, Status.State: TaskState.Ready })
-            return _stopping.Value.TryGetValue(task.Place, out var former) && !IsFuture(former.Meta.UpdatedAt
+            return _stopping.Value.TryGetValue(task.Place, out var former) && _plan.IsDue(former.Meta.UpdatedAt
                 + (_plan.State.SpecOf(former).Template.Container.StopGracePeriod ?? Defaults.StopGracePeriod)
                 + ServiceOptions.UpdateDeadline.Of(_service.Spec));
         var start = UnreadySince(task);
-        return !IsFuture((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
+        return _plan.IsDue((start > _began ? start : _began!.Value) + ServiceOptions.UpdateDeadline.Of(_service.Spec));
     }
 
     /// <summary>The start of the task's deadline. Restart delays and waits for lower slots do not count.</summary>
@@ -459,9 +457,7 @@ internal sealed class UpdateProgress
     {
         if (task.Status.State == TaskState.Running || (_plan.IsOrdered && OrderedStart.IsFirst(task)))
             return task.Meta.UpdatedAt;
-        return task.Restart is { } restart && restart.NotBefore > task.Meta.CreatedAt
-            ? restart.NotBefore
-            : task.Meta.CreatedAt;
+        return Restarts.EarliestStartOf(task);
     }
 
     private string Reason(ServiceTask task) => task.Status switch
@@ -475,18 +471,7 @@ internal sealed class UpdateProgress
 
     /// <summary>The slot's update is incomplete. A task that has ended is complete if it is not restarted.</summary>
     private bool IsUnfinished(ServiceTask task) =>
-        !IsHeld(task)
-        && (!_upToDate.Is(task)
-            || (!task.Status.Serves && !Restarts.IsLast(_plan.State, task)));
-
-    /// <summary>If the time is in the future, also requests a reconciliation for it.</summary>
-    private bool IsFuture(DateTimeOffset time)
-    {
-        if (time <= _plan.Now)
-            return false;
-        _plan.WakeAt(time);
-        return true;
-    }
+        !IsHeld(task) && (!_upToDate.Is(task) || (!task.Status.Serves && !Restarts.IsLast(_plan.State, task)));
 
     private Change SetStatus(UpdateStatus status) => Change.Update(_service with
     {

@@ -5,8 +5,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Control.Stacks;
 
 /// <summary>
-/// Versions before <see cref="Formats.Teams"/> ignored <c>privileged</c>, <c>devices</c> and <c>pid</c> in a Compose
-/// file. Their services keep running without these until a node allows them. Pure.
+/// Versions 0.1 and 0.2 ignored <c>privileged</c>, <c>devices</c> and <c>pid</c> in a Compose file. Their services keep
+/// running without these until a node allows them. Pure.
 /// </summary>
 internal static class IgnoredHostAccess
 {
@@ -15,7 +15,7 @@ internal static class IgnoredHostAccess
     {
         if (state.Level >= Formats.DataSafety)
             return state.Cluster?.HostAccessIgnoredUntil;
-        // The versions in between left only this label as evidence that they upgraded the cluster.
+        // Version 0.3 left only this label as evidence that it upgraded the cluster.
         var isUpgraded = state.Cluster?.Spec.Labels.ContainsKey(ServiceOptions.VolumeFailover.Label) == true;
         return state.Level < Formats.Teams || isUpgraded
             ? state.Unscoped.Services.Values.Max(service => (DateTimeOffset?)service.Meta.CreatedAt)

@@ -5,7 +5,7 @@ namespace Orchestrator.Control.Store;
 /// <summary>The effective replica count. The spec of an autoscaled service holds only its initial count.</summary>
 public static class AutoscaledReplicas
 {
-    /// <summary>Null unless the service is autoscaled. Older versions store the label, but ignore it.</summary>
+    /// <summary>Null unless the service is autoscaled. Versions before 0.3 store the label, but ignore it.</summary>
     public static AutoscalePolicy? PolicyOf(this StateSnapshot state, Service service) =>
         state.Level < Formats.Usage ? null : AutoscaleOptions.Of(service.Spec);
 

@@ -5,8 +5,6 @@ namespace Orchestrator.Control.Store;
 /// <summary>The events of backups. Every version must derive the same events from a log entry.</summary>
 internal static class BackupEvents
 {
-    private const int MaxTextLength = 300;
-
     public static EventRule Runs { get; } =
         new(["start", "complete", "restore", "fail", "warning", "overdue"], EmitRun);
 
@@ -21,11 +19,11 @@ internal static class BackupEvents
         if (!run.IsOver)
             Add("start", attributes);
         else if (run.Phase == BackupPhase.Failed)
-            Add("fail", attributes.Add("error", Shortened(run.Error)));
+            Add("fail", attributes.Add("error", EventRules.Truncate(run.Error)));
         else
             Add(run.IsRestore ? "restore" : "complete", attributes.Add("snapshot", run.Snapshot));
         if (run.Warning.Length > 0)
-            Add("warning", attributes.Add("message", Shortened(run.Warning)));
+            Add("warning", attributes.Add("message", EventRules.Truncate(run.Warning)));
 
         void Add(string action, Attributes all) => batch.Add(Table.BackupRuns, action, all["name"], all);
     }
@@ -44,11 +42,6 @@ internal static class BackupEvents
             batch.Add(Table.BackupRuns, "overdue", attributes["name"], attributes);
     }
 
-    private static Attributes Of(string ns, string volume)
-    {
-        var attributes = StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume);
-        return ns.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, ns);
-    }
-
-    private static string Shortened(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] + "…" : text;
+    private static Attributes Of(string ns, string volume) =>
+        StringMap.Empty.Add("name", volume.Length == 0 ? "cluster state" : volume).In(ns);
 }

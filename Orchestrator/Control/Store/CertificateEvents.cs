@@ -5,8 +5,6 @@ namespace Orchestrator.Control.Store;
 /// <summary>The events of certificates. Every version must derive the same events from a log entry.</summary>
 internal static class CertificateEvents
 {
-    private const int MaxErrorLength = 300;
-
     public static EventRule Rule { get; } = new(["issue", "renew", "fail"], Emit);
 
     private static void Emit(EventBatch batch, Change change)
@@ -14,16 +12,13 @@ internal static class CertificateEvents
         if (change.Value is not DomainCertificate next)
             return;
         var old = batch.Before.All(StoredKinds.Certificates).GetValueOrDefault(change.Key);
-        var attributes = StringMap.Empty.Add("name", next.Host);
-        if (next.Namespace.Length > 0)
-            attributes = attributes.Add(ClusterEvent.NamespaceAttribute, next.Namespace);
+        var attributes = StringMap.Empty.Add("name", next.Host).In(next.Namespace);
         if (next.Current is { } current && current.Chain != old?.Current?.Chain && next.Source == current.Source)
             batch.Add(Table.Certificates, old?.Current?.Source == current.Source ? "renew" : "issue", next.Host,
                 attributes.Add("issuer", current.Issuer).Add(
                     "expires", current.NotAfter.UtcDateTime.ToString("s", CultureInfo.InvariantCulture) + "Z"));
         if (next.Failure is { Error: var error } failure
             && (failure.At, error) != (old?.Failure?.At, old?.Failure?.Error))
-            batch.Add(Table.Certificates, "fail", next.Host,
-                attributes.Add("error", error.Length > MaxErrorLength ? error[..MaxErrorLength] + "…" : error));
+            batch.Add(Table.Certificates, "fail", next.Host, attributes.Add("error", EventRules.Truncate(error)));
     }
 }

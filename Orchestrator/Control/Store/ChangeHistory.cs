@@ -11,7 +11,7 @@ internal sealed class ChangeHistory
     /// <summary>Valid until the next change: watchers that keep up all request the same keys.</summary>
     private (ulong Index, ImmutableArray<ChangedKey> Keys)? _lastResult;
 
-    /// <summary>The index of the last reset. Earlier states share no data with later ones.</summary>
+    /// <summary>States before this index share no data with later ones.</summary>
     public ulong Beginning { get; private set; }
 
     public void Add(ulong index, ImmutableArray<Change> changes)

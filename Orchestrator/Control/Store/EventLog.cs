@@ -35,8 +35,7 @@ public sealed class EventLog
     public static EventLog Behind(ulong index, DateTimeOffset at) =>
         new(ArraySegment<ClusterEvent>.Empty, EventPlace.Behind(index), at);
 
-    public static EventLog Of(EventImage image) =>
-        new(image.Events.ToArray(), image.Forgotten, image.ForgottenAt);
+    public static EventLog Of(EventImage image) => new(image.Events.ToArray(), image.Forgotten, image.ForgottenAt);
 
     public EventImage ToImage() => new() { Events = [.. _events], Forgotten = Forgotten, ForgottenAt = ForgottenAt };
 
@@ -65,8 +64,11 @@ public sealed class EventLog
     public int CountBehind(EventPlace place) => _events.Count - Position(place);
 
     /// <summary>The first event after the cursor, or null.</summary>
-    public ClusterEvent? FirstBehind(EventPlace place) =>
-        Position(place) is var at && at < _events.Count ? _events[at] : null;
+    public ClusterEvent? FirstBehind(EventPlace place)
+    {
+        var at = Position(place);
+        return at < _events.Count ? _events[at] : null;
+    }
 
     /// <summary>Null if the event was dropped or never existed.</summary>
     public ClusterEvent? Find(EventPlace place) =>

@@ -12,7 +12,6 @@ internal sealed record EventRule(ImmutableArray<string> Actions, Action<EventBat
 /// <summary>Events are replicated state: every version must derive the same events from a log entry.</summary>
 internal static class EventRules
 {
-    /// <summary>Characters of a task's error that an event keeps.</summary>
     private const int MaxErrorLength = 300;
 
     private static readonly ImmutableArray<string> LifecycleActions = ["create", "update", "remove"];
@@ -46,8 +45,8 @@ internal static class EventRules
             ? StringMap.Empty
             : describeUpdate(old, next);
         var value = next ?? old;
-            batch.Add(change.Table, action, change.Key,
-                details.Add("name", value is null ? "" : name(value)).In((value as INamespaced)?.Namespace ?? ""));
+        batch.Add(change.Table, action, change.Key,
+            details.Add("name", value is null ? "" : name(value)).In((value as INamespaced)?.Namespace ?? ""));
     });
 
     public static void EmitNewLeader(EventBatch batch, Node leader) => batch.Add(Table.Nodes, "update", leader.Key,
@@ -92,9 +91,7 @@ internal static class EventRules
             attributes = attributes.Add("reason", task.Eviction!.Reason);
         if (task.Status.Container?.ExitCode is { } code)
             attributes = attributes.Add("exitcode", code.ToString(CultureInfo.InvariantCulture));
-        return task.Status.Error is { Length: > 0 } error
-            ? attributes.Add("error", error.Length > MaxErrorLength ? error[..MaxErrorLength] + "…" : error)
-            : attributes;
+        return task.Status.Error is { Length: > 0 } error ? attributes.Add("error", Truncate(error)) : attributes;
     }
 
     private static Attributes OfService(Service old, Service next) => StringMap.Empty
@@ -103,7 +100,7 @@ internal static class EventRules
         .AddChange("updatestate", old.UpdateStatus?.State.Word() ?? "", next.UpdateStatus?.State.Word() ?? "")
         .AddRange(CanaryMessage(old, next));
 
-    /// <summary>Only with canary analysis, which older managers reject. Their events have no message.</summary>
+    /// <summary>Only with canary analysis, which managers before 0.3 reject. Their events have no message.</summary>
     private static Attributes CanaryMessage(Service old, Service next) =>
         next.UpdateStatus?.Message is { Length: > 0 } message && message != old.UpdateStatus?.Message
         && CanaryOptions.HasAnalysis(next.Spec)
@@ -127,8 +124,10 @@ internal static class EventRules
         return next.Length > 0 ? attributes.Add($"{name}.new", next) : attributes;
     }
 
-    private static Attributes In(this Attributes attributes, string space) =>
+    public static Attributes In(this Attributes attributes, string space) =>
         space.Length == 0 ? attributes : attributes.Add(ClusterEvent.NamespaceAttribute, space);
+
+    public static string Truncate(string text) => text.Length > MaxErrorLength ? text[..MaxErrorLength] + "…" : text;
 
     private static string Text(ulong number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -48,7 +48,7 @@ internal static class GatewayPorts
         _ => [],
     };
 
-    /// <summary>A dynamically assigned port. Excludes 80 and 443, which older managers check only in specs.</summary>
+    /// <summary>A dynamically assigned port. Excludes 80 and 443, which version 0.3 checks only in specs.</summary>
     private static bool WasChosen(PortConfig port, ImmutableArray<PortConfig> specified) =>
         !GatewayPlacement.Default.Uses(port.Protocol, port.Published)
         && specified.Any(entry => entry.Published == 0 && entry.Target == port.Target);

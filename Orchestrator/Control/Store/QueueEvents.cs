@@ -4,7 +4,7 @@ namespace Orchestrator.Control.Store;
 
 /// <summary>
 /// The events of fair-share queues. A hold sets a node's capacity aside for a pending task. These events need log
-/// format 15, so no older manager derives different ones.
+/// format 15, so no manager before version 0.3 derives different ones.
 /// </summary>
 internal static class QueueEvents
 {
@@ -41,7 +41,5 @@ internal static class QueueEvents
             : attributes;
     }
 
-    private static Attributes Named(string name, string space) => space.Length == 0
-        ? StringMap.Empty.Add("name", name)
-        : StringMap.Empty.Add("name", name).Add(ClusterEvent.NamespaceAttribute, space);
+    private static Attributes Named(string name, string ns) => StringMap.Empty.Add("name", name).In(ns);
 }

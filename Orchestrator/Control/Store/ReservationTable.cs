@@ -10,7 +10,7 @@ public readonly record struct ReservedAmount(long Held, long Leaving);
 /// <summary>Builds the next snapshot's <see cref="StateSnapshot.Reservations"/>.</summary>
 internal sealed class ReservationTable(SortedMap<ReservedAmount> stored)
 {
-    private Dictionary<(string Space, string Resource), ReservedAmount>? _changes;
+    private Dictionary<(string Namespace, string Resource), ReservedAmount>? _changes;
 
     public static bool IsLeaving(ServiceTask task) =>
         task.Desired > TaskState.Complete || task.Eviction is { Gentle: false };

@@ -29,8 +29,8 @@ internal sealed record RouteConflict(RouteConflictKind Kind, string Subject, ISt
 /// first, for the error message. The state machine checks again, so that concurrent writes cannot both succeed.
 /// </summary>
 /// <remarks>
-/// Each claim (an entry in the store's index) ends in its owner's key, and so enforces no uniqueness: older versions
-/// stored these labels without checking them, and such a state must still load.
+/// Each claim (an entry in the store's index) ends in its owner's key, and so enforces no uniqueness: versions before
+/// 0.3 stored these labels without checking them, and such a state must still load.
 /// </remarks>
 /// <param name="find">looks an object up in the whole state</param>
 internal sealed class RouteIndex(SortedMap<string> claims, Func<Table, string, IStoreObject?> find)

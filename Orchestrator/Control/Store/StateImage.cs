@@ -15,7 +15,7 @@ public sealed record StateImage
 
     [Key(1)] public ImmutableArray<IStoreObject> Objects { get; init; } = [];
 
-    /// <summary>Null while the snapshot could be sent to an older manager, which stores no events.</summary>
+    /// <summary>Null while the snapshot could be sent to a manager of version 0.1, which stores no events.</summary>
     [Key(2)] public EventImage? Events { get; init; }
 
     public static StateImage Of(StateSnapshot state) => new()

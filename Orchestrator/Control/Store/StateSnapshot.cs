@@ -63,8 +63,7 @@ public sealed class StateSnapshot
     /// <summary>Event webhooks.</summary>
     public SortedMap<Hook> Hooks => (SortedMap<Hook>)Tables[(int)Table.Hooks];
 
-    public SortedMap<ServiceHook> ServiceHooks =>
-        Visible((SortedMap<ServiceHook>)Tables[(int)Table.ServiceHooks]);
+    public SortedMap<ServiceHook> ServiceHooks => Visible((SortedMap<ServiceHook>)Tables[(int)Table.ServiceHooks]);
 
     /// <summary>By <see cref="Volume.Key"/>: the copies of one name are adjacent.</summary>
     public SortedMap<Volume> Volumes => Visible((SortedMap<Volume>)Tables[(int)Table.Volumes]);
@@ -188,8 +187,7 @@ public sealed class StateSnapshot
         return overlays.IsEmpty && needsIngress && IngressNetwork is { } ingress ? [ingress] : overlays;
     }
 
-    public ServiceRevision? Revision(ServiceId service, ulong number) =>
-        ContentOf(service).Revisions.Find(number);
+    public ServiceRevision? Revision(ServiceId service, ulong number) => ContentOf(service).Revisions.Find(number);
 
     /// <summary>The service's stored revisions, oldest first.</summary>
     public IEnumerable<ServiceRevision> RevisionsOf(ServiceId service) => ContentOf(service).Revisions.All;
@@ -220,8 +218,7 @@ public sealed class StateSnapshot
     public TaskMap TasksOf(ServiceId service) => ContentOf(service).Tasks;
 
     /// <summary>The tasks placed on the node, whatever their state.</summary>
-    public TaskMap TasksOn(NodeId node) =>
-        Visible(ByNode.GetValueOrDefault(node.Value, TaskMap.Empty));
+    public TaskMap TasksOn(NodeId node) => Visible(ByNode.GetValueOrDefault(node.Value, TaskMap.Empty));
 
     public IEnumerable<Volume> VolumesOn(NodeId node) =>
         Visible(VolumesByNode.GetValueOrDefault(node.Value, SortedMap<Volume>.Empty)).Values;

@@ -8,7 +8,7 @@ internal static class StoreEvents
     public static EventLog After(StateSnapshot before, Transaction transaction, StateSnapshot after)
     {
         var at = TimeOf(before.Events, transaction);
-        // Older managers have recorded no events, so all managers restart the log here to stay identical.
+        // Version 0.1 has recorded no events, so all managers restart the log here to stay identical.
         if (before.Level < Formats.Events && after.Level >= Formats.Events && before.Cluster is not null)
             return EventLog.Behind(after.Index, at);
         var batch = new EventBatch(before, after, at);
@@ -21,16 +21,15 @@ internal static class StoreEvents
     }
 
     /// <summary>An object that is changed several times has one event.</summary>
-    private static ImmutableArray<Change> FinalChanges(Transaction transaction) =>
-        transaction.Changes.Any(static change => change.BasedOn == Change.SameTransaction)
-            ?
-            [
-                .. transaction.Changes.Where(change => change.Kind != ChangeKind.Require)
-                    .GroupBy(change => (change.Table, change.Key), (_, same) => same.Last()),
-            ]
-            : transaction.Changes;
+    private static ImmutableArray<Change> FinalChanges(Transaction transaction)
+    {
+        if (!transaction.Changes.Any(static change => change.BasedOn == Change.SameTransaction))
+            return transaction.Changes;
+        return transaction.Changes.Where(change => change.Kind != ChangeKind.Require)
+            .GroupBy(change => (change.Table, change.Key), (_, same) => same.Last()).ToImmutableArray();
+    }
 
-    /// <summary>The proposal time, estimated for entries of older versions. Never goes backwards.</summary>
+    /// <summary>The proposal time, estimated for entries of version 0.1. Never goes backwards.</summary>
     private static DateTimeOffset TimeOf(EventLog events, Transaction transaction)
     {
         var at = transaction.At;

@@ -11,10 +11,8 @@ internal static class StoredKinds
     /// </summary>
     public const int CurrentFormat = 18;
 
-    public static readonly StoredKind<Cluster> Clusters = new(Table.Clusters, "cluster", Formats.Lowest)
-    {
-        FieldFormat = Formats.OfCluster,
-    };
+    public static readonly StoredKind<Cluster> Clusters =
+        new(Table.Clusters, "cluster", Formats.Lowest) { FieldFormat = Formats.OfCluster };
 
     public static readonly StoredKind<Node> Nodes = new(Table.Nodes, "node", Formats.Lowest)
     {
@@ -58,10 +56,8 @@ internal static class StoredKinds
         Events = EventRules.Volumes,
     };
 
-    public static readonly StoredKind<ServiceRevision> Revisions = new(Table.Revisions, "revision", Formats.Lowest)
-    {
-        FieldFormat = Formats.OfRevision,
-    };
+    public static readonly StoredKind<ServiceRevision> Revisions =
+        new(Table.Revisions, "revision", Formats.Lowest) { FieldFormat = Formats.OfRevision };
 
     public static readonly StoredKind<ServiceTask> Tasks = new(Table.Tasks, "task", Formats.Lowest)
     {
@@ -69,11 +65,8 @@ internal static class StoredKinds
         Events = EventRules.Tasks,
     };
 
-    public static readonly StoredKind<AttachedContainer> Containers = new(
-        Table.Containers, "container", Formats.Networks)
-    {
-        FieldFormat = Formats.OfContainer,
-    };
+    public static readonly StoredKind<AttachedContainer> Containers =
+        new(Table.Containers, "container", Formats.Networks) { FieldFormat = Formats.OfContainer };
 
     public static readonly StoredKind<PageToken> PageTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
 
@@ -134,10 +127,8 @@ internal static class StoredKinds
             : Formats.Pods,
     };
 
-    public static readonly StoredKind<VolumeMove> VolumeMoves = new(Table.VolumeMoves, "volume-move", Formats.Pods)
-    {
-        Events = VolumeMoveEvents.Rule,
-    };
+    public static readonly StoredKind<VolumeMove> VolumeMoves =
+        new(Table.VolumeMoves, "volume-move", Formats.Pods) { Events = VolumeMoveEvents.Rule };
 
     public static readonly StoredKind<BackupPolicy> BackupPolicies = new(
         Table.BackupPolicies, "backup-policy", Formats.Pods)

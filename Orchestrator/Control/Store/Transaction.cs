@@ -17,7 +17,7 @@ public sealed record Transaction
 
     [Key(1)] public ImmutableArray<Change> Changes { get; init; } = [];
 
-    /// <summary>The time of the decision, used only for events. Absent in entries of older versions.</summary>
+    /// <summary>The time of the decision, used only for events. Absent in entries of version 0.1.</summary>
     [Key(2)] public DateTimeOffset At { get; init; }
 
     /// <summary>The ID of a node that has just become the leader, used for events; otherwise empty.</summary>

@@ -21,11 +21,9 @@ internal static class VolumeMoveEvents
         };
         if (action is null)
             return;
-        var attributes = StringMap.Empty.Add("from", move.SourceName).Add("to", move.TargetName);
+        var attributes = StringMap.Empty.Add("from", move.SourceName).Add("to", move.TargetName).In(move.Namespace);
         if (move.Message.Length > 0)
             attributes = attributes.Add("message", move.Message);
-        if (move.Namespace.Length > 0)
-            attributes = attributes.Add(ClusterEvent.NamespaceAttribute, move.Namespace);
         foreach (var name in move.Volumes.Select(EngineNames.Plain))
             batch.Add(Table.VolumeMoves, action, name, attributes.Add("name", name));
     }

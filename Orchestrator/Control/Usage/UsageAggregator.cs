@@ -79,7 +79,7 @@ public sealed class UsageAggregator
         });
     }
 
-    /// <summary>A node that is down is not awaited: it would prevent scaling down until it is removed.</summary>
+    /// <summary>Not awaited: nodes before 0.3 (no proxy), and down nodes, which would prevent scaling down.</summary>
     private bool HasReportedRequests(Node node) => _nodes.TryGetValue(node.Id, out var entry)
         ? !entry.Sample.Report.LacksRequests
         : node.IsDown || (node.Description.Abilities & (AgentAbilities.Gateway | AgentAbilities.UsageReports)) == 0;

@@ -14,11 +14,9 @@ public static class UsageValidation
 
     public static UsageReport Check(UsageReport report, NodeId node, StateSnapshot state)
     {
-        ImmutableArray<RequestSample> requests =
-        [
-            .. report.Requests.Take(UsageReport.MaxRows).DistinctBy(row => row.ServiceId)
-                .Where(row => row is { PerSecond: >= 0 and <= MaxRequests, InFlight: >= 0 and <= MaxInFlight }),
-        ];
+        var requests = report.Requests.Take(UsageReport.MaxRows).DistinctBy(row => row.ServiceId)
+            .Where(row => row is { PerSecond: >= 0 and <= MaxRequests, InFlight: >= 0 and <= MaxInFlight })
+            .ToImmutableArray();
         return new UsageReport
         {
             Host = IsPlausible(report.Host) ? report.Host : null,

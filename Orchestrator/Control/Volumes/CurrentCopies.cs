@@ -47,7 +47,7 @@ internal static class CurrentCopies
         };
     }
 
-    /// <summary>The warning for an operation that leaves a stale copy on a node with an older version.</summary>
+    /// <summary>The warning for an operation that leaves a stale copy on a node before version 0.4.</summary>
     /// <returns>null if the node resolves names on its own socket</returns>
     public static string? OlderNodeWarning(Node? node, string name) =>
         node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.DataSafety)

@@ -4,10 +4,15 @@ using Orchestrator.Control.Store;
 namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Restores a database dump into a new copy of a volume. Loading needs a running database, so the volume name switches
-/// to the new copy before it has its data. The switch is provisional: its tasks get no traffic, nodes store no identity
-/// for it, and both copies stay reserved by a hold. Of two copies, the higher generation is newer. Pure.
+/// Restores a database dump into a new copy of a volume (a copy is the volume on one node). Only a running database can
+/// load a dump, so the service is switched to the new, empty copy first. Pure.
 /// </summary>
+/// <remarks>
+/// <see cref="Begin"/> makes the new copy active and the earlier one stale. Both keep a hold, which reserves them for
+/// the restore. Tasks on the new copy are isolated: they get no traffic. Nodes store no identity for it yet. After the
+/// load, <see cref="Complete"/> ends the isolation; after a failure, <see cref="Undo"/> returns to the earlier copy.
+/// Generations order the copies of a volume: the higher one is newer.
+/// </remarks>
 internal static class DumpLoads
 {
     /// <summary>The earlier copy keeps its generation, so that a failed load does not make it look newer.</summary>

@@ -36,11 +36,8 @@ public sealed class SuspensionController : IController
     {
         var suspended = context.State.TasksOn(new NodeId(key)).Values
             .Where(task => task.Suspension is not null && Suspensions.IsStaying(task)).ToArray();
-        ImmutableArray<Change> changes =
-        [
-            .. suspended.Select(task => Advance(context.State, task, context.Now)).OfType<ServiceTask>()
-                .Select(Change.Update),
-        ];
+        var changes = suspended.Select(task => Advance(context.State, task, context.Now)).OfType<ServiceTask>()
+            .Select(Change.Update).ToImmutableArray();
         return new ControllerDecision(
             changes.IsEmpty ? [] : [new Transaction { Changes = changes }],
             suspended.Length > 0 ? context.Now + RenewalInterval : null);

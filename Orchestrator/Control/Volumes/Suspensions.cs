@@ -15,7 +15,7 @@ internal static class Suspensions
     /// <summary>A node resumes a task this long after the last renewal. It outlasts a change of leader.</summary>
     public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
 
-    /// <summary>Suspends the users of the copies. Evicts those that have not started or have an older agent.</summary>
+    /// <summary>Suspends the users of the copies. Evicts unstarted ones, and those on nodes before 0.4.</summary>
     public static ImmutableArray<Change> StopUsers(
         StateSnapshot state, IEnumerable<Volume> copies, VolumeHold hold, StopPermit permit, DateTimeOffset now)
     {
@@ -37,8 +37,7 @@ internal static class Suspensions
     /// <see cref="VolumeHold.IsBroken"/> is final.
     /// </summary>
     /// <returns>empty if all of them are evicted already</returns>
-    public static ImmutableArray<Change> EndUsers(
-        StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
+    public static ImmutableArray<Change> EndUsers(StateSnapshot state, IEnumerable<Volume> copies, DateTimeOffset now)
     {
         var permit = StopPermit.Unconditional(state, StopCause.VolumeSwitch, now);
         var evicted =

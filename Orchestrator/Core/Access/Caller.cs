@@ -54,7 +54,6 @@ internal sealed class Caller(string name, ImmutableArray<Grant> grants) : Claims
     public Permission? FirstMissingPermission(Grant grant) => PermissionCatalog.All.FirstOrDefault(
         permission => grant.Allows(permission, grant.Namespace) && !MayGrant(permission, grant.Namespace));
 
-    /// <summary>The message of a denial.</summary>
     public string Lacks(Permission permission, string? ns = null)
     {
         var (message, scope) = ($"{name} lacks the permission \"{permission}\"", ns ?? Namespace);

@@ -89,7 +89,7 @@ public sealed record ImageName
         return true;
     }
 
-    /// <summary>Whether the reference is immutable: it has a digest or is an image ID.</summary>
+    /// <summary>It has a digest, or is an image ID.</summary>
     public static bool IsFixed(string text) => text.Contains('@', StringComparison.Ordinal) || IsDigest(text);
 
     /// <summary>A host with an optional port.</summary>

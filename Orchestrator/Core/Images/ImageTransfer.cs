@@ -112,7 +112,10 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
         var documents = blobs is null ? DockerDocuments(tag) : OciLayout.Documents(Config, blobs, tag);
         await using var tar = new TarWriter(output, leaveOpen: true);
         foreach (var (name, content) in documents)
-            await WriteFileAsync(tar, name, content, ct);
+        {
+            using var data = new MemoryStream(content);
+            await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = data }, ct);
+        }
     }
 
     private (string Name, byte[] Content)[] DockerDocuments(string tag)
@@ -120,12 +123,6 @@ public sealed record ImageTransfer(ImageConfig Config, int OmittedLayers)
         var layers = string.Join(',', Config.Layers.Select((_, layer) => $"\"{layer}.tar\""));
         var manifest = $$"""[{"Config":"config.json","RepoTags":["{{tag}}"],"Layers":[{{layers}}]}]""";
         return [("config.json", Config.Bytes.ToArray()), ("manifest.json", Encoding.UTF8.GetBytes(manifest))];
-    }
-
-    private static async Task WriteFileAsync(TarWriter tar, string name, byte[] content, CancellationToken ct)
-    {
-        using var data = new MemoryStream(content);
-        await tar.WriteEntryAsync(new UstarTarEntry(TarEntryType.RegularFile, name) { DataStream = data }, ct);
     }
 
     /// <summary>

@@ -9,8 +9,7 @@ namespace Orchestrator.Core.Images;
 /// <param name="named"><c>HOST</c>, <c>HOST:PORT</c> (the port is ignored) or <c>10.0.0.0/8</c></param>
 public sealed class InsecureRegistries(params ImmutableArray<string> named)
 {
-    private readonly ImmutableArray<IPNetwork> _networks =
-        [.. named.Where(IsNetwork).Select(IPNetwork.Parse)];
+    private readonly ImmutableArray<IPNetwork> _networks = [.. named.Where(IsNetwork).Select(IPNetwork.Parse)];
 
     private readonly ImmutableArray<string> _hosts =
         [.. named.Where(name => !IsNetwork(name)).Select(name => new Uri($"https://{name}/").Host)];

@@ -125,7 +125,8 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
         }
         catch (HttpRequestException e)
         {
-            throw new RegistryException(0, $"the request to the registry {registry} failed: {Innermost(e).Message}", e);
+            throw new RegistryException(
+                0, $"the request to the registry {registry} failed: {e.GetBaseException().Message}", e);
         }
         catch (Exception e) when (e is JsonException or IOException or InvalidOperationException)
         {
@@ -134,8 +135,6 @@ public sealed class RegistryClient(Func<HttpMessageHandler> network, InsecureReg
     }
 
     private static string KeyOf(ImageName image, string digest) => $"{image.Registry}/{image.Path}@{digest}";
-
-    private static Exception Innermost(Exception e) => e.InnerException is { } inner ? Innermost(inner) : e;
 
     private static string DigestOf(ReadOnlyMemory<byte> content, string algorithm)
     {

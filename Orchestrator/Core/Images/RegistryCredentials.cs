@@ -34,7 +34,7 @@ public sealed class RegistryCredentials
     [JsonPropertyName("serveraddress")]
     public string? Server { get; init; }
 
-    /// <summary>True for a copy of a pull secret, which an older leader cannot read itself.</summary>
+    /// <summary>True for a copy of a pull secret, which a leader before version 0.4 cannot read itself.</summary>
     [JsonPropertyName("copy")]
     public bool? IsCopy { get; set; }
 

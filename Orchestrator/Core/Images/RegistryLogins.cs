@@ -27,7 +27,7 @@ public static class RegistryLogins
     public static string ServerOf(string registry) =>
         registry == ImageName.DockerHub ? RegistryCredentials.DockerHubServer : registry;
 
-    /// <summary>Ignores a scheme and a path, which users and older clients add.</summary>
+    /// <summary>Ignores a scheme and a path, which users and older Docker clients add.</summary>
     public static bool IsSame(string key, string server) =>
         RegistryCredentials.HostOf(key).Equals(RegistryCredentials.HostOf(server), StringComparison.OrdinalIgnoreCase);
 

@@ -173,10 +173,8 @@ internal sealed class RegistrySession(
         {
             using var json = JsonDocument.Parse(body);
             var text = json.RootElement.GetProperty("errors")[0].GetProperty("message").GetString() ?? "";
-            var sanitized = new StringBuilder(text.Length);
-            foreach (var c in text.Take(MaxReasonLength))
-                sanitized.Append(char.IsControl(c) ? ' ' : c);
-            return sanitized.Length == 0 ? null : sanitized.ToString();
+            var sanitized = string.Concat(text.Take(MaxReasonLength).Select(c => char.IsControl(c) ? ' ' : c));
+            return sanitized.Length == 0 ? null : sanitized;
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException
             or IndexOutOfRangeException)

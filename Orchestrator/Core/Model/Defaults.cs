@@ -8,9 +8,7 @@ public static class Defaults
     public static readonly TimeSpan StopGracePeriod = TimeSpan.FromSeconds(10);
     public static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// Consecutive failures double the restart delay up to this cap. Swarm mode uses a constant delay.
-    /// </summary>
+    /// <summary>Consecutive failures double the restart delay up to this cap. Swarm mode's is constant.</summary>
     public static readonly TimeSpan RestartDelayCap = TimeSpan.FromMinutes(5);
 
     /// <summary>A run this long resets the count of consecutive failures.</summary>

@@ -137,10 +137,7 @@ internal sealed class AffinityIndex(StateSnapshot state, CandidateTable table, R
         var all = affinity is { Key: AffinityKey.Label or AffinityKey.Stack, LiteralValue: { } value }
             ? ValuesOf(affinity, value, request).SelectMany(item => ServicesByLabel(affinity.Label)[item]).Distinct()
             : state.Services.Values;
-        return
-        [
-            .. all.Where(service => Names(affinity, service.Id, service.Spec, request)).Select(service => service.Id),
-        ];
+        return [.. all.Where(found => Names(affinity, found.Id, found.Spec, request)).Select(found => found.Id)];
     }
 
     private static IEnumerable<string> ValuesOf(Affinity affinity, string value, SchedulingRequest request) =>

@@ -25,7 +25,7 @@ internal sealed class GroupAffinities
     /// <summary>The number of soft affinities that a node without any match violates.</summary>
     public int DefaultUnmetSoftCount { get; private set; }
 
-    /// <summary>Only nodes in <c>NodesApart</c> are eligible.</summary>
+    /// <summary>Only nodes in <see cref="NodesApart"/> are eligible.</summary>
     public bool AreBound
     {
         get

@@ -35,14 +35,11 @@ public static class PlacementLabels
         ];
 
     /// <summary>The constraints in classic Swarm's labels and environment entries.</summary>
-    public static ImmutableArray<string> ConstraintsOf(ServiceSpec spec) =>
-        HasConstraints(spec)
-            ?
-            [
-                .. OfLabels(spec, ClassicConstraints), .. OfEntries(spec, ConstraintEntry),
-                .. OfLabels(spec, ClassicWhitelists).Concat(OfEntries(spec, WhitelistEntry)).Select(OfWhitelist),
-            ]
-            : [];
+    public static ImmutableArray<string> ConstraintsOf(ServiceSpec spec) => !HasConstraints(spec) ? [] :
+    [
+        .. OfLabels(spec, ClassicConstraints), .. OfEntries(spec, ConstraintEntry),
+        .. OfLabels(spec, ClassicWhitelists).Concat(OfEntries(spec, WhitelistEntry)).Select(OfWhitelist),
+    ];
 
     /// <summary>
     /// Converts a whitelist, <c>node==a|b</c>, to a constraint on exact node names. Key and operator are ignored.
@@ -67,9 +64,7 @@ public static class PlacementLabels
         ServiceOptions.Affinities.IsSet(spec) || HasLabel(spec, ClassicAffinities) || HasEntry(spec, AffinityEntry);
 
     internal static ParsedAffinities Parsed(ServiceSpec spec) =>
-        HasAffinities(spec)
-            ? Cache.GetValue(spec, ParsedAffinities.Of)
-            : ParsedAffinities.None;
+        HasAffinities(spec) ? Cache.GetValue(spec, ParsedAffinities.Of) : ParsedAffinities.None;
 
     private static bool HasLabel(ServiceSpec spec, string name) =>
         spec.Labels.ContainsKey(name) || spec.Template.Container.Labels.ContainsKey(name);

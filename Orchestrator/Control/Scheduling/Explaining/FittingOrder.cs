@@ -56,26 +56,18 @@ internal static class FittingOrder
             Candidate[] branchNodes = [.. tasksIn[below.Key]];
             var tasks = branchNodes.Sum(group.TasksOn);
             var counted = below.Select(node => node with { TasksInBranches = node.TasksInBranches.Add(tasks) });
-            Enqueue(branches, new(InBranch(group, [.. counted], branchNodes, level + 1)), tasks);
+            Enqueue(new(InBranch(group, [.. counted], branchNodes, level + 1)), tasks);
         }
-        return Merged(branches, nodes.Count);
-    }
-
-    private static List<FittingCandidate> Merged(
-        PriorityQueue<(Queue<FittingCandidate> Nodes, int Tasks), BranchRank> branches, int count)
-    {
-        var merged = new List<FittingCandidate>(count);
+        var merged = new List<FittingCandidate>(nodes.Count);
         while (branches.TryDequeue(out var best, out _))
         {
             merged.Add(best.Nodes.Dequeue());
             if (best.Nodes.Count > 0)
-                Enqueue(branches, best.Nodes, best.Tasks);
+                Enqueue(best.Nodes, best.Tasks);
         }
         return merged;
-    }
 
-    private static void Enqueue(
-        PriorityQueue<(Queue<FittingCandidate> Nodes, int Tasks), BranchRank> branches,
-        Queue<FittingCandidate> nodes, int tasks) =>
-        branches.Enqueue((nodes, tasks), new BranchRank(nodes.Peek().Rank, tasks));
+        void Enqueue(Queue<FittingCandidate> branch, int taskCount) =>
+            branches.Enqueue((branch, taskCount), new BranchRank(branch.Peek().Rank, taskCount));
+    }
 }

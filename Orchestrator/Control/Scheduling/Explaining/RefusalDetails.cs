@@ -82,8 +82,7 @@ internal static class RefusalDetails
             return new($"{needs}, but no such service exists", "create the service, or specify another one");
         var explain = $"swarmnet explain service {name}{Namespaces.Flag(group.Request.Spec.Namespace)}";
         return missing.On(candidate).Count == 0
-            ? new($"{needs}, which has no task on the node",
-                $"run {name} on the node too: {explain}")
+            ? new($"{needs}, which has no task on the node", $"run {name} on the node too: {explain}")
             : new($"{needs}, whose tasks on the node are each already shared with {missing.MostSharers} of this "
                     + $"service's tasks; more tasks of {name} are pending",
                 $"see why those tasks are pending: {explain}");

@@ -47,7 +47,6 @@ internal sealed class NodeReading
 
     public static bool HasRunSince(ServiceTask task, DateTimeOffset time) => StartOf(task) <= time.UtcTicks;
 
-    /// <summary>Updates the reading from the node's current sample and tasks.</summary>
     /// <returns>whether anything has changed</returns>
     public bool Follow(NodeSample? sample, SortedMap<ServiceTask> tasks)
     {
@@ -96,7 +95,7 @@ internal sealed class NodeReading
         return used;
     }
 
-    /// <summary>In ticks. Older leaders did not record <see cref="ServiceTask.RunningSince"/>.</summary>
+    /// <summary>In ticks. Version 0.1 did not record <see cref="ServiceTask.RunningSince"/>.</summary>
     private static long StartOf(ServiceTask task) =>
         task.Status.State == TaskState.Running ? (task.RunningSince ?? task.Status.Timestamp).UtcTicks : long.MaxValue;
 

@@ -81,7 +81,6 @@ internal sealed record VolumeLocation(string Name, ImmutableArray<(NodeId Id, st
     /// <summary>Null for a volume.</summary>
     public PathLocation? Path { get; init; }
 
-    /// <summary>Advice on starting the task on another node.</summary>
     public string WithoutNode => Path?.Advice() ?? (IsLost && Nodes is [var lost, ..]
         ? VolumeAdvice.NodeLost(lost.Hostname, Arguments)
         : VolumeAdvice.Movable(Arguments));

@@ -2,7 +2,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Scheduling.Locality;
 
-/// <summary>Describes which node has a service's bind mount paths, and how to switch to another node.</summary>
+/// <summary>Describes a service's home (the node that has its bind mount paths), and how to change it.</summary>
 /// <param name="home">that node and its paths; there is at least one path</param>
 internal sealed class PathLocation(StateSnapshot state, ServiceSpec spec, PathHome home)
 {

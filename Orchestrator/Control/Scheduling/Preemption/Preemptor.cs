@@ -7,6 +7,5 @@ internal sealed record Preemptor(GroupNodes Group, Priority Priority, IReadOnlyS
     /// <summary>The only node that the tasks may run on; null for any.</summary>
     public Candidate? Only { get; init; }
 
-    /// <summary>Queues are enabled.</summary>
     public bool HasQueue { get; init; }
 }

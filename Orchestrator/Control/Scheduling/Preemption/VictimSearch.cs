@@ -63,8 +63,8 @@ internal static class VictimSearch
         }
         for (var at = chosen.Count - 1; at >= 0; at--)
         {
-            Occupant[] others = [.. chosen.Where((_, place) => place != at)];
-            if (fits(others.Aggregate(usage, (now, occupant) => occupant.SubtractFrom(now))))
+            var others = chosen.Where((_, index) => index != at);
+            if (fits(others.Aggregate(usage, (remaining, occupant) => occupant.SubtractFrom(remaining))))
                 chosen.RemoveAt(at);
         }
         return [.. chosen];

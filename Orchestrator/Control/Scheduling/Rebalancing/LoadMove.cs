@@ -45,7 +45,7 @@ internal readonly record struct LoadMove(LoadVector Freed, LoadVector Added)
             : null;
     }
 
-    /// <summary>An older agent never sends samples. For other nodes a move waits for one, as after elections.</summary>
+    /// <summary>Agents before 0.3 send no samples. For other nodes a move waits for one, as after elections.</summary>
     private static bool HasUsableLoad(Candidate node) => node.Load!.Reading.Sample is not null
         || !node.Node.Description.Abilities.HasFlag(AgentAbilities.UsageReports);
 

@@ -49,10 +49,8 @@ internal static class MoveObstacle
         if (service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused
             or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
             return "an update is in progress";
-        foreach (var task in state.TasksOf(service.Id).Values)
-            if (BusyReason(state, service, task) is { } reason)
-                return reason;
-        return null;
+        return state.TasksOf(service.Id).Values.Select(task => BusyReason(state, service, task))
+            .FirstOrDefault(reason => reason is not null);
     }
 
     private static string? BusyReason(StateSnapshot state, Service service, ServiceTask task)

@@ -29,8 +29,7 @@ public sealed record TaskMove(Service Service, ServiceTask Task, Node From, Node
     public bool DependsOnLoad { get; init; }
 }
 
-/// <summary>A service that is skipped.</summary>
-/// <param name="Passes">the obstacle is temporary, so a retry is worthwhile</param>
+/// <param name="Passes">whether a retry is worthwhile</param>
 public sealed record LeftAlone(Service Service, string Why, bool Passes);
 
 /// <param name="UnderWay">the number of earlier moves still in progress</param>
@@ -72,7 +71,8 @@ public static class Rebalancer
                 skipped.Add(obstacle);
             else
                 movable.Add(service);
-        var inProgress = UnderWay(state);
+        var inProgress = state.Tasks.Values
+            .Count(task => task is { Eviction.Gentle: true, Desired: <= TaskState.Complete });
         var most = scope.MaxMoves - inProgress;
         var run = new RebalancingRun(state, now, scope, usage);
         if (!movable.Concat(skipped.Select(left => left.Service)).Any(service => RanksByUsage(service, state)))
@@ -104,13 +104,5 @@ public static class Rebalancer
         }
         while (moves.Count > before && moves.Count < most);
         return moves.ToImmutable();
-    }
-
-    private static int UnderWay(StateSnapshot state)
-    {
-        var count = 0;
-        foreach (var task in state.Tasks.Values)
-            count += task is { Eviction.Gentle: true, Desired: <= TaskState.Complete } ? 1 : 0;
-        return count;
     }
 }

@@ -63,11 +63,8 @@ public sealed class RebalancingController : IController
         var plan = Rebalancer.Plan(state, scope with { LoadSources = sustained }, now, context.Usage);
         foreach (var move in plan.Moves)
             _movableSince.Remove(move.From.Id);
-        ImmutableArray<Transaction> transactions =
-        [
-            .. plan.Moves.GroupBy(move => move.Service.Id)
-                .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }),
-        ];
+        var transactions = plan.Moves.GroupBy(move => move.Service.Id)
+            .Select(moves => new Transaction { Changes = [.. Rebalancer.Begin(moves, now)] }).ToImmutableArray();
         if (byUsage.Length > 0)
             return new(transactions, now + LoadCheckPeriod);
         var hasTemporaryObstacle = plan.LeftAlone.Any(skipped => skipped.Passes);

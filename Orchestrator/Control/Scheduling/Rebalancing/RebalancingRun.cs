@@ -98,8 +98,7 @@ internal sealed class RebalancingRun
         if (_state.Service(moving.ServiceId) is not { } service || _state.TasksOf(service.Id).Values.Any(task =>
             task.Restart?.Replaces == moving.Id && task.NodeId is not null && task.Status.State.HoldsResources()))
             return null;
-        var group = ReadGroup(SchedulingRequest.Of(service, _state), source);
-        return PlaceReplacement(group, source);
+        return PlaceReplacement(ReadGroup(SchedulingRequest.Of(service, _state), source), source);
     }
 
     /// <summary>Both tasks overlap for a while, so the replacement cannot reuse cluster-wide resources.</summary>
@@ -130,12 +129,9 @@ internal sealed class RebalancingRun
             var depth = level;
             sorted = sorted.ThenByDescending(node => branches.Of(node)[depth]);
         }
-        return
-        [
-            .. sorted.ThenByDescending(group.StayingOn)
-                .ThenByDescending(node => NodeRank.Of(group.Request, node) with { Unmet = 0, Tie = 0 })
-                .ThenBy(node => node.Index),
-        ];
+        return sorted.ThenByDescending(group.StayingOn)
+            .ThenByDescending(node => NodeRank.Of(group.Request, node) with { Unmet = 0, Tie = 0 })
+            .ThenBy(node => node.Index).ToArray();
     }
 
     /// <summary>Removes a task from its node and finds where the scheduler would place it now.</summary>
@@ -216,10 +212,8 @@ internal sealed class RebalancingRun
         var builder = new StateBuilder(state, sharers.Length);
         foreach (var sharer in sharers)
             if (placed.TryGetValue(sharer.Id, out var found))
-                builder.Put(Table.Tasks, state.Task(sharer.Id), sharer with
-                {
-                    NodeId = found.Node.Id, Grant = found.Grant,
-                });
+                builder.Put(
+                    Table.Tasks, state.Task(sharer.Id), sharer with { NodeId = found.Node.Id, Grant = found.Grant });
         return builder.Build(_state.Index);
     }
 

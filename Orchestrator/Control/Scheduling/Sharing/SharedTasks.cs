@@ -10,11 +10,8 @@ internal static class SharedTasks
     {
         if (request.Dependencies.IsEmpty)
             return GroupDependencies.None;
-        ServiceTask[] own =
-        [
-            .. state.TasksOf(request.Service).Values
-                .Where(task => task.Revision == request.Revision && task.Eviction is null && IsStaying(task)),
-        ];
+        var own = state.TasksOf(request.Service).Values
+            .Where(task => task.Revision == request.Revision && task.Eviction is null && IsStaying(task)).ToArray();
         return new GroupDependencies(request.Dependencies.Select(Find), own);
 
         Sources Find(Dependency dependency)

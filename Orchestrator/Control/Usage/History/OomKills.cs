@@ -2,7 +2,6 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Control.Usage.History;
 
-/// <summary>Recognizes OOM kills.</summary>
 public static class OomKills
 {
     /// <returns>the task's memory limit, 0 without one; null if the task was not killed for lack of memory</returns>

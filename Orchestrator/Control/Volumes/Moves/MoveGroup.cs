@@ -152,11 +152,8 @@ internal sealed class MoveGroup
         var slots = copy.Slots.RemoveAll(slot => ServiceOf(copy, slot) is not null);
         if (slots.IsEmpty)
             return [];
-        return
-        [
-            .. _state.VolumesOn(copy.NodeId).Where(other => other.IsActive && other.Namespace == copy.Namespace
-                && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)),
-        ];
+        return _state.VolumesOn(copy.NodeId).Where(other => other.IsActive && other.Namespace == copy.Namespace
+            && other.Slots.Any(slots.Contains) && !_copies.Exists(known => known.Name == other.Name)).ToArray();
     }
 
     private Service? ServiceOf(Volume copy, string slot) =>

@@ -149,9 +149,7 @@ internal sealed class MoveStep(StateSnapshot state, VolumeMove move, TransferSta
     {
         if (VolumeHolds.JobUsing(state, Sources) is { } job)
             return $"task {state.NameOf(job)} of a job is using the volume";
-        if (UnreadyNode() is { } node)
-            return $"node {node.Description.Hostname} is not responding";
-        return null;
+        return UnreadyNode() is { } node ? $"node {node.Description.Hostname} is not responding" : null;
     }
 
     private Node? UnreadyNode() => Array.Find(Nodes, node => !node.IsReady);

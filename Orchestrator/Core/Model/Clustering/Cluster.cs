@@ -41,8 +41,8 @@ public sealed record Cluster : IStoreObject
     [Key(11)] public string UnlockKey { get; init; } = "";
 
     /// <summary>
-    /// The creation time of the newest service that may come from a version that ignored host access in Compose files;
-    /// null if there is none.
+    /// The creation time of the newest service that may come from version 0.1 or 0.2, which ignored host access in
+    /// Compose files; null if there is none.
     /// </summary>
     [Key(12)] public DateTimeOffset? HostAccessIgnoredUntil { get; init; }
 

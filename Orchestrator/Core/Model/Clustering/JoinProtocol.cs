@@ -96,11 +96,11 @@ public sealed record JoinRequest
 
     /// <summary>
     /// Random and secret. A host repeats it until it has received a certificate, so that a retry gets the node that an
-    /// earlier request created. Empty from older hosts.
+    /// earlier request created. Empty from hosts before version 0.3.
     /// </summary>
     [Key(4)] public string IdempotencyKey { get; init; } = "";
 
-    /// <summary>Set by a worker that wants to keep its former node identity. Older managers ignore it.</summary>
+    /// <summary>Set by a worker that wants to keep its former node identity. Managers before 0.5 ignore it.</summary>
     [Key(5)] public FormerIdentity? Former { get; init; }
 }
 

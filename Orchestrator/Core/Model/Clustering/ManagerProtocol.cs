@@ -14,7 +14,6 @@ public sealed record TaskLogsRequest
     [Key(1)] public LogOptions Options { get; init; } = new();
 }
 
-/// <summary>Tasks of one node.</summary>
 [MessagePackObject]
 public sealed record NodeTasks
 {

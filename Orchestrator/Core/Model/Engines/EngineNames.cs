@@ -30,10 +30,12 @@ public static class EngineNames
     /// <summary>Volume plugins may ignore case, or take a name as a path.</summary>
     /// <param name="name">with templates expanded</param>
     /// <returns>why the name could refer to an object of another namespace; null if it cannot</returns>
-    public static string? ProblemOf(string space, string name) =>
-        name.Contains(Prefix, StringComparison.OrdinalIgnoreCase)
-            ? $"the name '{name}' contains {Prefix}, which is reserved for namespaces: choose another name"
-        : space.Length > 0 && name.Contains('/', StringComparison.Ordinal)
-            ? $"the name '{name}' contains a slash, which only the namespace {Namespaces.Default} allows"
-        : null;
+    public static string? ProblemOf(string space, string name)
+    {
+        if (name.Contains(Prefix, StringComparison.OrdinalIgnoreCase))
+            return $"the name '{name}' contains {Prefix}, which is reserved for namespaces: choose another name";
+        if (space.Length > 0 && name.Contains('/', StringComparison.Ordinal))
+            return $"the name '{name}' contains a slash, which only the namespace {Namespaces.Default} allows";
+        return null;
+    }
 }

@@ -54,8 +54,7 @@ public sealed record EventPlace
     /// <summary>The cursor from which reading starts with this event.</summary>
     public EventPlace JustBefore => new() { Index = Index, Number = Number - 1 };
 
-    public bool IsBehind(EventPlace other) =>
-        Index == other.Index ? Number > other.Number : Index > other.Index;
+    public bool IsBehind(EventPlace other) => Index == other.Index ? Number > other.Number : Index > other.Index;
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Index}-{Number}");
 }

@@ -14,8 +14,8 @@ public sealed record HttpService
     [Key(2)] public HttpPolicy Policy { get; init; } = new();
 
     /// <summary>
-    /// Applies if there are no <see cref="Scopes"/>, and in agents and proxies that do not know them. It is therefore
-    /// <see cref="GatewayPolicy.Closed"/> if the scopes have an option that must not be ignored.
+    /// Applies if there are no <see cref="Scopes"/>, and in agents and proxies of version 0.3, which ignore them. It is
+    /// therefore <see cref="GatewayPolicy.Closed"/> if the scopes have an option that must not be ignored.
     /// </summary>
     [Key(3)] public GatewayPolicy Gateway { get; init; } = new();
 

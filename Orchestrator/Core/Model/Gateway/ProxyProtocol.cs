@@ -197,7 +197,7 @@ public sealed record ProxyReport
     /// <summary>Tasks that the circuit breaker has ejected.</summary>
     [Key(7)] public ImmutableArray<TaskId> Ejected { get; init; } = [];
 
-    /// <summary>The services that have had requests. Null unless requested, and from an older proxy.</summary>
+    /// <summary>The services that have had requests. Null unless requested.</summary>
     [Key(8)] public ProxyLoad? Load { get; init; }
 
     /// <summary>See <see cref="ActivationRequest"/>.</summary>

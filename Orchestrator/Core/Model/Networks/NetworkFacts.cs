@@ -20,7 +20,6 @@ public sealed record NetworkFacts
 
     public int TaskMtu { get; init; }
 
-    /// <summary>The data paths to all other nodes.</summary>
     public ImmutableArray<PeerPath> Ways { get; init; } = [];
 }
 

@@ -50,7 +50,7 @@ public sealed record NetworkSet : ManagerMessage
     /// <summary>The hosts of removed certificates.</summary>
     [Key(15)] public ImmutableArray<string> GoneCertificates { get; init; } = [];
 
-    /// <summary>Service names on these networks. Older agents skip them.</summary>
+    /// <summary>Service names on these networks. Agents before version 0.3 skip them.</summary>
     [Key(16)] public ImmutableArray<RoutedName> Names { get; init; } = [];
 
     /// <summary>The IDs of removed service names.</summary>

@@ -107,9 +107,7 @@ public sealed record AddressPool
 [MessagePackObject]
 public sealed record NetworkAttachment
 {
-    /// <summary>
-    /// Id of a <see cref="SwarmNetwork"/>, or one of the node's own networks: <see cref="NodeNetworks"/>.
-    /// </summary>
+    /// <summary>The ID of a <see cref="SwarmNetwork"/>, or one of the <see cref="NodeNetworks"/>.</summary>
     [Key(0)] public required string Network { get; init; }
 
     /// <summary>Additional DNS names of the service on this network.</summary>

@@ -118,7 +118,7 @@ public sealed record NodeDescription
     /// <summary>The part of <see cref="Resources"/> that the administrator reserves for the host itself.</summary>
     [Key(10)] public NodeResources Reserved { get; init; } = new();
 
-    /// <summary>Null if the node's version of swarmnet does not support networks.</summary>
+    /// <summary>Null from version 0.1, which does not support networks.</summary>
     [Key(11)] public NodeNetworking? Networking { get; init; }
 
     /// <summary>The features that the node's version of swarmnet supports.</summary>
@@ -137,7 +137,7 @@ public enum AgentAbilities
 {
     None = 0,
 
-    /// <summary>Applies a service's <see cref="PullPolicy"/>; older agents pull only missing images.</summary>
+    /// <summary>Applies a service's <see cref="PullPolicy"/>; version 0.1 pulls only missing images.</summary>
     PullPolicies = 1,
 
     /// <summary>Provides secrets and configs; otherwise tasks would start without them.</summary>

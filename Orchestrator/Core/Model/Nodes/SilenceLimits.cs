@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>Heartbeat timeouts. They are stored as cluster labels, so that older managers preserve them.</summary>
+/// <summary>Stored as cluster labels, so that managers of version 0.1 preserve them.</summary>
 /// <param name="Heartbeat">the heartbeat period</param>
 /// <param name="Suspect">after this long without a heartbeat, a node gets no new tasks</param>
 /// <param name="Down">after this long without a heartbeat, a node is down</param>
@@ -36,7 +36,6 @@ public readonly record struct SilenceLimits(TimeSpan Heartbeat, TimeSpan Suspect
     /// A lengthened period is rounded up to whole seconds, so that it rarely changes as a cluster grows. Removing one
     /// node never halves it; below half of its known period, an agent has to open a new session.
     /// </summary>
-    /// <param name="wanted">the configured period</param>
     public static TimeSpan HeartbeatOf(TimeSpan wanted, int nodes)
     {
         if (nodes <= MaxHeartbeatsPerSecond * wanted.TotalSeconds)
@@ -69,6 +68,5 @@ public readonly record struct SilenceLimits(TimeSpan Heartbeat, TimeSpan Suspect
     private static TimeSpan? Read(ClusterSpec spec, string label) =>
         spec.Labels.TryGetValue(label, out var text) && DurationSyntax.TryParse(text, out var time) ? time : null;
 
-    private static string Text(TimeSpan time) =>
-        DurationSyntax.Format(time.Ticks * TimeSpan.NanosecondsPerTick);
+    private static string Text(TimeSpan time) => DurationSyntax.Format(time.Ticks * TimeSpan.NanosecondsPerTick);
 }

@@ -69,11 +69,9 @@ public static class Dependencies
     private static ParsedValue<ImmutableArray<Dependency>> ParseVolumes(string text)
     {
         var items = text.Split(',', StringSplitOptions.TrimEntries).Select(item => item.Split(':', 2)).ToArray();
-        ImmutableArray<Dependency> sources =
-        [
-            .. items.GroupBy(item => item[0], StringComparer.OrdinalIgnoreCase)
-                .Select(same => new Dependency(same.Key) { Volumes = true, ReadOnly = same.Last() is [_, "ro"] }),
-        ];
+        var sources = items.GroupBy(item => item[0], StringComparer.OrdinalIgnoreCase)
+            .Select(same => new Dependency(same.Key) { Volumes = true, ReadOnly = same.Last() is [_, "ro"] })
+            .ToImmutableArray();
         var expected = items.Any(item => !IsName(item[0]) || item is [_, not ("ro" or "rw")])
             ? "a comma-separated list of SERVICE or SERVICE:ro"
             : items.Length > MaxSources ? $"at most {MaxSources} services"

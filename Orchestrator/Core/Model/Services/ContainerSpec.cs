@@ -77,9 +77,7 @@ public sealed record ContainerSpec
 [MessagePackObject]
 public sealed record HealthCheck
 {
-    /// <summary>
-    /// <c>NONE</c>, or <c>CMD</c> and arguments, or <c>CMD-SHELL</c> and one line; empty = the image's.
-    /// </summary>
+    /// <summary><c>NONE</c>, <c>CMD</c> and arguments, or <c>CMD-SHELL</c> and a line; empty = the image's.</summary>
     [Key(0)] public ImmutableArray<string> Test { get; init; } = [];
 
     [Key(1)] public TimeSpan Interval { get; init; }
@@ -134,7 +132,7 @@ public sealed record Mount
 
     [Key(3)] public bool ReadOnly { get; init; }
 
-    /// <summary>Only older versions store it. It has no effect on Linux, and Docker never shows it.</summary>
+    /// <summary>Only version 0.1 stores it. It has no effect on Linux, and Docker never shows it.</summary>
     [Key(4)] public string Consistency { get; init; } = "";
 
     [Key(5)] public BindOptions? Bind { get; init; }
