@@ -57,7 +57,6 @@ public interface ILocalNode
     /// <summary>The counters of this node's proxies; null without a proxy, or on timeout.</summary>
     Task<TrafficTotals?> ReadTrafficAsync(CancellationToken ct);
 
-    /// <summary>Collects the facts for a diagnosis.</summary>
     Task<HostFacts> ExamineAsync(CancellationToken ct);
 }
 
@@ -133,7 +132,6 @@ public sealed record JoinCommand
 
 public sealed record RestoreCommand
 {
-    /// <summary>The maximum size of a backup's content.</summary>
     public const int MostBytes = StateBackup.MaxBytes;
 
     /// <summary>A secret: never logged.</summary>
@@ -145,9 +143,7 @@ public sealed record RestoreCommand
     public string AdvertiseAddress { get; init; } = "";
 }
 
-/// <summary>The result of a restore.</summary>
 /// <param name="NodeId">this host's new node id</param>
-/// <param name="TakenAt">when the backup was made</param>
 /// <param name="FormerManagers">nodes that were managers and are workers now</param>
 public sealed record RestoredCluster(NodeId NodeId, DateTimeOffset TakenAt, int Services, int FormerManagers)
 {

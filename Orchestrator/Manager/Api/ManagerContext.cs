@@ -99,7 +99,6 @@ public sealed record ManagerContext(
         return false;
     }
 
-    /// <exception cref="ApiException">the caller lacks the permission in the request's namespace</exception>
     /// <param name="reason">why the permission is needed</param>
     internal void Require(Permission permission, string reason)
     {

@@ -28,8 +28,7 @@ internal sealed partial class GroupAdmission(
     }
 
     /// <summary>Completes when the member is in the group at that address. A new member joins as a learner.</summary>
-    /// <exception cref="RefusedException">with a message for the joining host's user</exception>
-    /// <exception cref="Core.Primitives.ProposalException">there is no leader</exception>
+    /// <inheritdoc cref="DescribeAsync"/>
     public async Task<RaftGroup> JoinAsync(PeerIdentity peer, RaftJoinRequest request, CancellationToken ct)
     {
         var address = AddressIn(request);

@@ -30,8 +30,7 @@ internal sealed class GroupClient(ClusterConnector connector, TimeProvider time)
             [.. managers], ct);
 
     /// <summary>Completes when the leader has admitted the member at its address. Idempotent.</summary>
-    /// <param name="managers">the last known manager addresses, <c>ip:port</c></param>
-    /// <exception cref="GroupException">no leader responds, or the leader rejects the request</exception>
+    /// <inheritdoc cref="AskAsync"/>
     public Task<RaftGroup> JoinAsync(IEnumerable<string> managers, RaftJoinRequest request, CancellationToken ct)
     {
         var body = RecordSerializer.Serialize(request);

@@ -39,8 +39,7 @@ internal static class GroupEndpoints
     }
 
     private static async Task RespondAsync(
-        HttpContext context,
-        Func<GroupAdmission?> admission,
+        HttpContext context, Func<GroupAdmission?> admission,
         Func<HttpContext, GroupAdmission, PeerIdentity, Task<RaftGroup>> handle)
     {
         var group = admission() ?? throw new RefusedException(503, "this manager is not ready yet");

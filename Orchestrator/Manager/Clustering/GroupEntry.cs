@@ -27,11 +27,9 @@ internal sealed partial class GroupEntry(
 
     private enum Outcome
     {
-        Seen,
-        Late,
-
-        /// <summary>The Raft node has stopped.</summary>
-        Ended,
+        Met,
+        TimedOut,
+        NodeStopped,
     }
 
     /// <summary>For a new manager: completes when it is in the group and the leader has contacted it.</summary>
@@ -39,7 +37,7 @@ internal sealed partial class GroupEntry(
     public async Task JoinAsync(CancellationToken ct)
     {
         await RequestJoinAsync(node.Status, ct);
-        if (await UntilAsync(HasContact, ContactTimeout, ct) != Outcome.Seen)
+        if (await UntilAsync(HasContact, ContactTimeout, ct) != Outcome.Met)
             throw new GroupException(GroupFailure.NoLeader, "the leader admitted this manager, but sent nothing "
                 + $"within {ContactTimeout.TotalSeconds:0} s: check that all managers can reach {_address}");
         if (node.Status.IsRemoved)
@@ -55,7 +53,7 @@ internal sealed partial class GroupEntry(
     {
         for (var failures = 0; ;)
         {
-            if (await UntilAsync(status => !IsSettled(status), Timeout.InfiniteTimeSpan, ct) == Outcome.Ended)
+            if (await UntilAsync(status => !IsSettled(status), Timeout.InfiniteTimeSpan, ct) == Outcome.NodeStopped)
                 return false;
             if (await RecoversAsync(ct))
                 continue;
@@ -66,7 +64,7 @@ internal sealed partial class GroupEntry(
                 return true;
             }
             failures = IsSettled(node.Status) ? 0 : failures + 1;
-            if (failures > 0 && Outcome.Ended == await UntilAsync(
+            if (failures > 0 && Outcome.NodeStopped == await UntilAsync(
                 status => IsDone(status) || HasOtherLeader(status, leader), Retry.Delay(failures, _random.Next()), ct))
                 return false;
         }
@@ -75,7 +73,7 @@ internal sealed partial class GroupEntry(
     /// <summary>A member that has the right address but no leader waits for the election to finish.</summary>
     private async Task<bool> RecoversAsync(CancellationToken ct) =>
         IsRegistered(node.Status)
-        && await UntilAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == Outcome.Seen
+        && await UntilAsync(status => IsDone(status) || !IsRegistered(status), NoLeaderTimeout, ct) == Outcome.Met
         && IsSettled(node.Status);
 
     /// <summary>Contact from a leader is enough: replicating its state may take a long time.</summary>
@@ -166,19 +164,18 @@ internal sealed partial class GroupEntry(
         {
             await foreach (var status in node.WatchAsync(either.Token))
                 if (condition(status))
-                    return Outcome.Seen;
-            return Outcome.Ended;
+                    return Outcome.Met;
+            return Outcome.NodeStopped;
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {
-            return Outcome.Late;
+            return Outcome.TimedOut;
         }
     }
 
     [LoggerMessage(LogLevel.Warning, "This manager (member {Member}) was permanently removed from the Raft group")]
     private partial void LogRemoved(MemberId member);
 
-    [LoggerMessage(LogLevel.Warning,
-        "This manager could not join the Raft group, retrying: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "This manager could not join the Raft group, retrying: {Why}")]
     private partial void LogNotIn(string why);
 }

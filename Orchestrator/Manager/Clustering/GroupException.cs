@@ -8,7 +8,6 @@ internal sealed class GroupException(GroupFailure failure, string message) : Exc
 
 internal enum GroupFailure
 {
-    /// <summary>No leader responded in time.</summary>
     NoLeader,
 
     /// <summary>The leader rejected the request; retries fail until the cause is fixed.</summary>

@@ -6,14 +6,11 @@ public interface IManagerGroup
     /// <summary>This host's current view. Never blocks, and needs no leader.</summary>
     GroupStatus Status { get; }
 
-    /// <summary>
-    /// Rotates this manager's log key. Completes when no data is encrypted with the old key, or when cancelled.
-    /// </summary>
+    /// <summary>Rotates this manager's log key. Completes once no data uses the old key, or when cancelled.</summary>
     /// <exception cref="ProposalException">the new key may be in use; the old one is still needed</exception>
     Task RotateKeyAsync(CancellationToken ct);
 }
 
-/// <summary>The leader, members and fault tolerance of the Raft group.</summary>
 public sealed record GroupStatus
 {
     /// <summary>Null while this host knows no leader.</summary>

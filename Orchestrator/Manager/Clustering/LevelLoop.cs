@@ -16,7 +16,6 @@ internal sealed partial class LevelLoop(
     /// <summary>The polling interval: connection changes raise no event.</summary>
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>Runs until cancelled, which happens when leadership is lost.</summary>
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("cluster level", store, node.Time, logger).RunAsync(RaiseAsync, ct);
 

@@ -112,24 +112,20 @@ internal sealed record ManagerView
     public int MarginWithout(Member member) => QuorumMargin.Of(Membership.Remove(member.Id), IsReachable);
 }
 
-/// <summary>One step toward the desired membership.</summary>
 internal abstract record ManagerStep
 {
     private ManagerStep()
     {
     }
 
-    /// <summary>The learner gets a vote.</summary>
     internal sealed record Promote(Member Member) : ManagerStep;
 
-    /// <summary>The member is removed permanently.</summary>
     /// <param name="Why">for the log</param>
     internal sealed record Remove(Member Member, string Why) : ManagerStep;
 
     /// <summary>The leader is to be removed: it transfers leadership, and the new leader removes it.</summary>
     internal sealed record HandOver(Member Self) : ManagerStep;
 
-    /// <summary>The change is blocked for now.</summary>
     /// <param name="Why">for the operator: the pending change, why it is blocked, and the remedy</param>
     internal sealed record Wait(string Why) : ManagerStep;
 }
@@ -140,18 +136,15 @@ internal static class ManagerRows
     /// <summary>The nodes whose manager address is outdated, corrected. A node without a member gets none.</summary>
     public static ImmutableArray<Node> Differing(ManagerView view, DateTimeOffset now)
     {
-        var members = view.Membership.Members
-            .OrderBy(view.IsReachable) // the reachable member comes last and wins
-            .Aggregate(ImmutableDictionary<string, Member>.Empty, (all, member) => all.SetItem(member.Node, member));
+        var members = new Dictionary<string, Member>(StringComparer.Ordinal);
+        foreach (var member in view.Membership.Members.OrderBy(view.IsReachable))
+            members[member.Node] = member; // the reachable member comes last and wins
         return
         [
-            .. view.Nodes.Values
-                .Where(node => node.ManagerAddress != AddressOf(node, members.GetValueOrDefault(node.Id.Value)))
-                .Select(node => node with
-                {
-                    ManagerAddress = AddressOf(node, members.GetValueOrDefault(node.Id.Value)),
-                    Meta = node.Meta.Touched(now),
-                }),
+            .. from node in view.Nodes.Values
+               let address = AddressOf(node, members.GetValueOrDefault(node.Id.Value))
+               where node.ManagerAddress != address
+               select node with { ManagerAddress = address, Meta = node.Meta.Touched(now) },
         ];
     }
 

@@ -27,7 +27,6 @@ internal sealed partial class ManagerLoop(RaftNode node, StateStore store, IProp
     private Membership? _settledMembers;
     private string _waiting = "";
 
-    /// <summary>Runs until cancelled, which happens when leadership is lost.</summary>
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop("managers", store, node.Time, logger) { Debounce = Period }.RunAsync(StepAsync, ct);
 

@@ -6,7 +6,6 @@ using Orchestrator.Control.Usage;
 
 namespace Orchestrator.Manager.Leader;
 
-/// <summary>A controller's dependencies.</summary>
 public sealed record ControllerContext(
     StateStore Store, IProposer Proposer, TimeProvider Time, IdSource Ids, Func<double> Chance)
 {
@@ -33,7 +32,7 @@ public sealed partial class ControllerLoop(IController controller, ControllerCon
     public Task RunAsync(CancellationToken ct) =>
         new WatchLoop(controller.Name, context.Store, context.Time, logger).RunAsync(StepAsync, ct);
 
-    /// <summary>Never retried as a whole: the agenda (work queue) needs every change, and backs off per key.</summary>
+    /// <summary>Never retried as a whole: the work queue needs every change, and backs off per key.</summary>
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
         if (_requested is { IsCompleted: true })

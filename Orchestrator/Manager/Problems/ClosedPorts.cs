@@ -3,8 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>A node on which a routing mesh port reaches no task.</summary>
-/// <param name="Why">the reason that the node reports</param>
+/// <summary>A node on which a routing mesh port reaches no task, with the reason that the node reports.</summary>
 internal sealed record ClosedPorts(Node Node, string Why)
 {
     public static IEnumerable<ClosedPorts> Of(StateSnapshot state, Service service)

@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Describes a node that is short of disk space.</summary>
 internal static class DiskDiagnosis
 {
     private const string Remedy = "free disk space on the node (swarmnet image prune, docker system df), or ";

@@ -66,11 +66,11 @@ internal sealed class GatewayHealth
     {
         if (ClosedPorts.ProblemOf(node) is { } problem)
             return new(node, problem);
-        if (!node.Description.Abilities.HasFlag(AgentAbilities.Gateway))
+        if (!node.Description.Abilities.HasFlag(AgentAbilities.Gateway)) // version 0.2
             return new(node, "the version of swarmnet there has no gateway");
         if (!Placement.IsSupportedBy(node))
             return new(node, "the version of swarmnet there does not support the gateway's ports and constraints");
-        if (needs.ExcludesOlderNodes && !node.Description.Abilities.HasFlag(RouteOptions.Ability))
+        if (needs.ExcludesOlderNodes && !node.Description.Abilities.HasFlag(RouteOptions.Ability)) // version 0.3
             return new(node, "the version of swarmnet there cannot enforce the route's options, and responds with 403");
         var own = PortUserOf(node, Placement.PortOf(needs.IsHttps));
         var redirecting = needs.IsHttps ? PortUserOf(node, Placement.HttpPort) : null;

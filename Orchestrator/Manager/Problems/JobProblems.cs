@@ -62,7 +62,6 @@ internal static class JobProblems
             service, "does not finish", $"run {run.Number} still runs, so later runs are skipped", "service logs");
     }
 
-    /// <param name="command">the command that shows details of the cause</param>
     private static Finding FindingOf(Service service, string what, string cause, string command)
     {
         var arguments = ServiceProblems.ArgumentsOf(service);

@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Problems;
 
-/// <summary>Describes a node that is under memory pressure.</summary>
 internal static class MemoryDiagnosis
 {
     /// <returns>null if the reason is null or empty</returns>

@@ -152,7 +152,7 @@ internal sealed class RouteHealth
                 : $"; to undo the last update, run swarmnet service rollback {Name}"));
     }
 
-    /// <summary>An older version stored the domain label without moving the tasks to the ingress network.</summary>
+    /// <summary>Version 0.2 stored the domain label without moving the tasks to the ingress network.</summary>
     private bool HasTasksWithoutNetwork() => GatewayOptions.ChangesNetworks(_service.Spec)
         && _state.TasksOf(_service.Id).Values.Any(task => task.Revision == _service.TemplateRevision
             && task is { Desired: TaskState.Running, Status.State: TaskState.Running, Addresses.IsEmpty: true });

@@ -204,6 +204,7 @@ internal sealed class ContainerPlanner(
         return nodes;
     }
 
+    /// <summary>Version 0.2 and earlier report no volumes.</summary>
     private void RequireVolumeReports(StateSnapshot state, string name, List<Requirement> others)
     {
         var eligible = state.Nodes.Values.Where(node => node.Description.RunsImages && IsEligible(node, others));

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Api.Engines;
 namespace Orchestrator.Manager.Api.Containers;
 
 /// <summary>One engine's containers, image, volumes and networks, for placing a new container.</summary>
-/// <param name="Containers">the engine's full container list</param>
 /// <param name="Image">the image's inspect response; null if the engine lacks it</param>
 /// <param name="Volumes">the requested volumes that exist on the engine</param>
 internal sealed record NodeSurvey(

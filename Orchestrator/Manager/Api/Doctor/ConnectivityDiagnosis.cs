@@ -3,7 +3,7 @@ using Orchestrator.Manager.Problems;
 
 namespace Orchestrator.Manager.Api.Doctor;
 
-/// <summary>Turns a host's network checks into findings. A "way" is the path to another node. Pure.</summary>
+/// <summary>Turns a host's network checks into findings. Pure.</summary>
 internal static class ConnectivityDiagnosis
 {
     private const string Check = "traffic";
@@ -20,31 +20,27 @@ internal static class ConnectivityDiagnosis
                     "this host gets no tasks that use a network, and its published ports reach no tasks",
                     "fix the reported problem on this host"),
             ];
-        Finding[] found =
-        [
-            .. facts.LacksRules ? [OfRules()] : (Finding[])[],
-            .. facts.BandwidthError.Length > 0 ? [OfBandwidth(facts.BandwidthError)] : (Finding[])[],
-            .. Capped(facts.Ways.Where(way => way.Longest == 0), way => OfUnreachable(way, facts.DataPort)),
-            .. Capped(
-                facts.Ways.Where(way => way.Longest > 0 && way.Longest < facts.TaskMtu), way => OfMtu(way, facts)),
-        ];
-        return found.Length > 0 ? found : [new Finding(Severity.Ok, Check, facts.Ways.Length switch
+        List<Finding> found = [];
+        if (facts.LacksRules)
+            found.Add(new(Severity.Warn, Check, "rules for published ports were just removed from this host's firewall",
+                "published ports are unreachable on this host until the rules are restored, within 30 seconds",
+                "do not flush other programs' rules: reload only your firewall's rules instead of "
+                + "'nft flush ruleset'"));
+        if (facts.BandwidthError.Length > 0)
+            found.Add(new(Severity.Error, Check, $"bandwidth limits cannot be applied: {facts.BandwidthError}",
+                "running tasks on this host may exceed their limits, and new tasks with a limit do not start here",
+                "fix the reported problem on this host, or remove the limits"));
+        found.AddRange(facts.Ways.Where(way => way.Longest == 0)
+            .Take(MaxListed).Select(way => OfUnreachable(way, facts.DataPort)));
+        found.AddRange(facts.Ways.Where(way => way.Longest > 0 && way.Longest < facts.TaskMtu)
+            .Take(MaxListed).Select(way => OfMtu(way, facts)));
+        return found.Count > 0 ? found : [new Finding(Severity.Ok, Check, facts.Ways.Length switch
         {
             0 => "published ports are forwarded to tasks",
             1 => "the tasks of 1 other node are reachable",
             var count => $"the tasks of {count} other nodes are reachable",
         })];
     }
-
-    private static Finding OfBandwidth(string error) => new(Severity.Error, Check,
-        $"bandwidth limits cannot be applied: {error}",
-        "running tasks on this host may exceed their limits, and new tasks with a limit do not start here",
-        "fix the reported problem on this host, or remove the limits");
-
-    private static Finding OfRules() => new(Severity.Warn, Check,
-        "rules for published ports were just removed from this host's firewall",
-        "published ports are unreachable on this host until the rules are restored, within 30 seconds",
-        "do not flush other programs' rules: reload only your firewall's rules instead of 'nft flush ruleset'");
 
     private static Finding OfUnreachable(PeerPath way, int port) => way.IsHeard
         ? new Finding(Severity.Error, Check,
@@ -69,7 +65,4 @@ internal static class ConnectivityDiagnosis
 
     /// <summary>Rounds down: a bridge passes 4 bytes more than its MTU, to allow for a VLAN tag.</summary>
     private static int SafeMtu(int longest) => longest / 10 * 10;
-
-    private static IEnumerable<Finding> Capped(IEnumerable<PeerPath> paths, Func<PeerPath, Finding> finding) =>
-        paths.Take(MaxListed).Select(finding);
 }

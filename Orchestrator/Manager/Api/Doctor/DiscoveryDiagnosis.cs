@@ -7,7 +7,6 @@ public sealed record DiscoveryFacts
 {
     public required string Url { get; init; }
 
-    /// <summary>How many addresses the source lists.</summary>
     public int Addresses { get; init; }
 
     public string Ignored { get; init; } = "";

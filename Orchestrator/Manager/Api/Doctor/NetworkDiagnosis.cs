@@ -83,7 +83,7 @@ internal static class NetworkDiagnosis
     private static IEnumerable<Finding> OfNodes(StateSnapshot state)
     {
         var nodes = state.Nodes.Values.Where(node => node.IsReady).ToArray();
-        var older = nodes.Where(node => node.Description.Networking is null).ToArray();
+        var older = nodes.Where(node => node.Description.Networking is null).ToArray(); // version 0.1
         if (older.Length > 0)
             yield return new Finding(Severity.Warn, "networks",
                 $"a version of swarmnet without network support runs on {Names(older)}",

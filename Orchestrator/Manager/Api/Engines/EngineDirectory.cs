@@ -29,12 +29,15 @@ internal sealed class EngineDirectory(ApiContext context) : IDisposable
     }
 
     /// <summary>A manager's own socket shows all nodes. Every other socket shows this host.</summary>
-    public EngineView For(HttpContext http) => http.Request.Headers.Via.Contains(NodeEngine.Via)
-        ? throw new ApiException(StatusCodes.Status508LoopDetected,
-            "the socket that --docker-host names is served by swarmnet: name the Docker engine's own socket")
-        : RawConnection.KindOf(http) == ApiSocketKind.Own && context.Manager is { } manager
+    public EngineView For(HttpContext http)
+    {
+        if (http.Request.Headers.Via.Contains(NodeEngine.Via))
+            throw new ApiException(StatusCodes.Status508LoopDetected,
+                "the socket that --docker-host names is served by swarmnet: name the Docker engine's own socket");
+        return RawConnection.KindOf(http) == ApiSocketKind.Own && context.Manager is { } manager
             ? OfCluster(manager) with { IsWrite = http.Request.Method is not ("GET" or "HEAD") }
             : new EngineView(this, null, Local is { } local ? [local] : []);
+    }
 
     public EngineView OfCluster(ManagerContext manager)
     {

@@ -94,8 +94,7 @@ internal sealed class EngineImageEndpoints(ApiContext context)
         var (view, (name, action)) = (context.Engines.For(http), ActionOf(http));
         // The history shows environment variables, and an archive holds files.
         if (action != "json" && !Caller.Of(http).Has(new Permission(Verb.Read, Kind)))
-            throw new ApiException(
-                StatusCodes.Status403Forbidden, $"{Caller.Of(http).Name} lacks the permission \"read {Kind}\"");
+            throw ApiException.Forbidden($"{Caller.Of(http).Name} lacks the permission \"read {Kind}\"");
         if (action != "json" || !view.IsCluster)
         {
             await ForwardAsync(http, name);

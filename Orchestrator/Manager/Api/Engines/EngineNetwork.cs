@@ -7,7 +7,6 @@ using Orchestrator.Manager.Api.Networks;
 
 namespace Orchestrator.Manager.Api.Engines;
 
-/// <summary>A network of one engine.</summary>
 /// <param name="ClusterId">the id of the cluster network that it implements; empty for a local network</param>
 internal sealed record EngineNetwork(string Id, string Name, string ClusterId)
 {
@@ -87,9 +86,8 @@ internal static class NetworkIds
     public static void RequireAttachable(SwarmNetwork network)
     {
         if (!network.Spec.Attachable)
-            throw new ApiException(StatusCodes.Status403Forbidden,
-                $"network {network.Spec.Name} is not manually attachable: containers can join only networks that "
-                + "were created with --attachable");
+            throw ApiException.Forbidden($"network {network.Spec.Name} is not manually attachable: containers can "
+                + "join only networks that were created with --attachable");
     }
 
     /// <summary>The cached networks, or a fresh list if the cache lacks one of the ids.</summary>

@@ -46,7 +46,7 @@ internal static class EngineProxy
             ?? throw ApiException.NotImplemented("this listener cannot attach to containers: use the API socket");
         // Browsers let any site open a WebSocket to the loopback listener.
         if (http.Connection.RemoteIpAddress is not null && http.Request.Headers.Origin.Count > 0)
-            throw new ApiException(StatusCodes.Status403Forbidden, "web pages may not attach to containers");
+            throw ApiException.Forbidden("web pages may not attach to containers");
         using var request = await RequestOfAsync(engine, http, target, null);
         if (http.Request.Headers.Upgrade is [{ } protocol, ..])
         {

@@ -23,7 +23,6 @@ internal sealed record EngineView(
     /// <summary>The request may change something.</summary>
     public bool IsWrite { get; init; }
 
-    /// <summary>This host's engine.</summary>
     public NodeEngine Local => Clients.Local ?? throw ApiException.NotImplemented(
         "this host has no Docker engine, which the request needs: use a host that runs tasks on Docker");
 
@@ -116,7 +115,6 @@ internal sealed record EngineResults<T>(
         Missing.IsEmpty ? message : $"{message} ({string.Join("; ", Missing.Select(missing => missing.Error))})");
 
     /// <param name="kind">in the singular</param>
-    /// <exception cref="ApiException">several nodes have an object of this name</exception>
     public void RequireUnique(string kind, string name)
     {
         if (Found.Length > 1)

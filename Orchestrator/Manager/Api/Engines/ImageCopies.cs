@@ -150,6 +150,6 @@ internal static class ImageCopies
         using var pull = await engine.RequestAsync(
             HttpMethod.Post, $"/images/create?fromImage={Uri.EscapeDataString(Tagged(name))}", ApiVersions.Newest, ct);
         if (await ErrorOfAsync(engine, pull, ct) is { } error)
-            throw new ApiException(StatusCodes.Status404NotFound, $"No such image: {name} ({engine.Name}: {error})");
+            throw ApiException.Missing($"No such image: {name} ({engine.Name}: {error})");
     }
 }

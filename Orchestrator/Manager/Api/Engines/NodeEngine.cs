@@ -220,7 +220,8 @@ internal sealed class NodeEngine(Func<CancellationToken, ValueTask<Stream>> conn
         }
     }
 
-    private async Task<T> WithinAsync<T>(TimeSpan timeout, Func<CancellationToken, Task<T>> call, CancellationToken ct)
+    private async Task<T> WithinAsync<T>(
+        TimeSpan timeout, Func<CancellationToken, Task<T>> call, CancellationToken ct)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(ct, deadline.Token);

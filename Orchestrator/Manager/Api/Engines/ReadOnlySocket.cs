@@ -20,7 +20,7 @@ internal static class ReadOnlySocket
         var isReadOnly = RawConnection.KindOf(http) == ApiSocketKind.ReadOnlyTask;
         // These routes describe specs in shapes that the redaction does not know.
         if (isReadOnly && http.Request.Path.StartsWithSegments("/swarmnet", StringComparison.OrdinalIgnoreCase))
-            throw new ApiException(StatusCodes.Status403Forbidden, "a read-only socket serves only Docker's routes");
+            throw ApiException.Forbidden("a read-only socket serves only Docker's routes");
         if (!isReadOnly || Unredacted.Contains(http.RequiredPermission()?.Kind))
         {
             await next(http);

@@ -21,8 +21,8 @@ internal static class EventStream
             // Earlier events belong to a removed namespace of the same name. The default one's row has another key.
             var since = change.Snapshot.All(StoredKinds.Namespaces).GetValueOrDefault(manager.Namespace)?.Meta.CreatedAt
                 ?? DateTimeOffset.MinValue;
-            List<EventDto> next =
-                [.. log.Behind(place).Where(evt => IsVisible(evt, manager.Namespace, since)).Select(EventMapper.Write)];
+            var next = log.Behind(place).Where(evt => IsVisible(evt, manager.Namespace, since))
+                .Select(EventMapper.Write).ToList();
             if (log.Forgotten.IsBehind(place))
                 next.Insert(0, EventMapper.Gap(log.ForgottenAt));
             place = EventPlace.Behind(change.Snapshot.Index);

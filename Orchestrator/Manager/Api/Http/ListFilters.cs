@@ -3,9 +3,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Orchestrator.Manager.Api.Http;
 
-/// <summary>
-/// The <c>filters</c> argument: <c>{"key":{"value":true}}</c>, or <c>{"key":["value"]}</c> from old clients.
-/// </summary>
+/// <summary>The <c>filters</c> argument: <c>{"key":{"value":true}}</c>, or the older <c>{"key":["value"]}</c></summary>
 internal sealed class ListFilters : FilterSet
 {
     /// <exception cref="ApiException">malformed JSON, or a key that is not <paramref name="known"/></exception>

@@ -12,17 +12,20 @@ internal static class QueryArguments
 
     public static string Argument(this HttpContext http, string name) => http.Request.Query[name].ToString();
 
-    /// <summary>Parses Unix seconds with up to nine decimals; null if absent.</summary>
+    /// <returns>null if absent</returns>
     public static DateTimeOffset? Moment(this HttpContext http, string name)
     {
         var text = http.Argument(name);
-        if (text.Length == 0)
-            return null;
-        return decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
-            && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds()
-            ? DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond))
-            : throw ApiException.Bad($"invalid value for {name}: '{text}' is not a Unix timestamp in seconds");
+        return text.Length == 0 ? null : ParseUnixTime(text)
+            ?? throw ApiException.Bad($"invalid value for {name}: '{text}' is not a Unix timestamp in seconds");
     }
+
+    /// <summary>Parses Unix seconds with up to nine decimals; null if invalid.</summary>
+    public static DateTimeOffset? ParseUnixTime(string text) =>
+        decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var seconds)
+        && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds()
+            ? DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond))
+            : null;
 
     /// <summary>Parses an event cursor; null if absent.</summary>
     public static EventPlace? Place(this HttpContext http, string name)

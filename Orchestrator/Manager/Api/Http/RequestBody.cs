@@ -21,7 +21,7 @@ internal static class RequestBody
     {
         if (http.Request.ContentLength > limit)
             throw TooLarge(limit);
-        using var slot = http.Features.GetRequiredFeature<RequestBodyLimiter>()
+        using var lease = http.Features.GetRequiredFeature<RequestBodyLimiter>()
             .None(http.Features.Get<UserSession>()?.Principal.Name);
         var reader = http.Request.BodyReader;
         while (true)
@@ -40,7 +40,7 @@ internal static class RequestBody
                     return body;
                 }
                 if (read.Buffer.Length > Small)
-                    await slot.TakeAsync(http.RequestAborted);
+                    await lease.TakeAsync(http.RequestAborted);
                 consumed = read.Buffer.Start;
             }
             finally

@@ -71,6 +71,12 @@ internal static class Respond
     public static void Warn(HttpContext http, IEnumerable<string> warnings) =>
         http.Response.Headers[WarningHeader.Name] = WarningHeader.Encode(warnings);
 
+    /// <summary>Sends an empty 200 response, or the warnings as its body if there are any.</summary>
+    public static Task WarningsAsync(HttpContext http, IReadOnlyList<string> warnings) => warnings.Count == 0
+        ? EmptyAsync(http)
+        : JsonAsync(
+            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
+
     public static Task EmptyAsync(HttpContext http, int status = StatusCodes.Status200OK)
     {
         http.Response.StatusCode = status;

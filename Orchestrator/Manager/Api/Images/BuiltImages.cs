@@ -13,7 +13,6 @@ internal static class BuiltImages
     private static readonly Permission PushAny = new(Verb.Create, "image");
 
     /// <summary>A caller who may not push for the whole cluster can push only <see cref="PrivateImages"/>.</summary>
-    /// <exception cref="ApiException">the caller must not push the image</exception>
     public static void RequirePush(ManagerContext manager, ImageName image)
     {
         if (manager.Caller.Has(PushAny))

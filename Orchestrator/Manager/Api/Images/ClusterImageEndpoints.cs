@@ -193,20 +193,12 @@ internal sealed class ClusterImageEndpoints(ApiContext context)
     {
         if (reply.Error.Length > 0)
             return reply;
-        using var timeout = new CancellationTokenSource(ReportTimeout, manager.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
-        try
-        {
-            await manager.Store.WatchAsync(0, either.Token).FirstAsync(
-                change => change.Snapshot.Node(node) is not { } current
-                    || isReported([.. ImageCatalog.CopiesOn(current)]),
-                either.Token);
-            return reply;
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
-        {
-            return reply with { Error = "the node made the change, but has not reported it to the leader yet" };
-        }
+        var reported = await manager.WaitUntilAsync(
+            state => state.Node(node) is not { } current || isReported([.. ImageCatalog.CopiesOn(current)]),
+            ReportTimeout, ct);
+        return reported
+            ? reply
+            : reply with { Error = "the node made the change, but has not reported it to the leader yet" };
     }
 
     private static async Task<IReadOnlyList<NodeImageResultDto>> OnEachAsync(

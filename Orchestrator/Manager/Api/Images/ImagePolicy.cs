@@ -66,7 +66,6 @@ internal static class ImagePolicy
                 + $"{ns}, or share it through a registry");
     }
 
-    /// <exception cref="ApiException">the image comes from another registry</exception>
     public static void Require(StateSnapshot state, string image)
     {
         if (state.Access?.AllowedRegistries is not { IsEmpty: false } allowed)

@@ -99,7 +99,7 @@ internal static class InfoMapper
             NodeAddr = status.Address,
             LocalNodeState = "active",
             ControlAvailable = status.Role == LocalNodeRole.Manager,
-            Error = ErrorOf(status, group),
+            Error = status.Error.Length == 0 && group is { Leader: null } ? NodeRefusals.NoLeader : status.Error,
             RemoteManagers = group is null
                 ? Wire.ListOrNull(status.Managers, GroupMapper.Remote)
                 : Wire.ListOrNull(group.Members, GroupMapper.Remote),
@@ -111,12 +111,6 @@ internal static class InfoMapper
             Quorum = group is null ? null : GroupMapper.Quorum(group),
         };
     }
-
-    private static string ErrorOf(LocalNodeStatus status, GroupStatus? group) => (status.Error, group) switch
-    {
-        ("", { Leader: null }) => NodeRefusals.NoLeader,
-        _ => status.Error,
-    };
 
     private static IReadOnlyList<string> Of(LocalEngine engine, string type) =>
         [.. engine.Plugins.Where(plugin => plugin.StartsWith(type + "/", StringComparison.Ordinal))

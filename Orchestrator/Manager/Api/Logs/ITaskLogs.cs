@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>The source of task logs.</summary>
 public interface ITaskLogs
 {
     /// <summary>

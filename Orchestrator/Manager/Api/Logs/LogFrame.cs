@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
@@ -27,8 +28,8 @@ internal static class LogFrame
         var prefix = Encoding.UTF8.GetBytes(Prefix(line, task, shape));
         if (shape.Framed)
             Header(output, line.Stream, prefix.Length + line.Text.Length);
-        Append(output, prefix);
-        Append(output, line.Text.Span);
+        output.Write(prefix);
+        output.Write(line.Text.Span);
     }
 
     /// <summary>Writes an error frame, which makes the client exit with this message.</summary>
@@ -36,7 +37,7 @@ internal static class LogFrame
     {
         var text = Encoding.UTF8.GetBytes(message);
         Header(output, LogStream.System, text.Length);
-        Append(output, text);
+        output.Write(text);
     }
 
     private static string Prefix(LogLine line, ServiceTask? task, LogShape shape)
@@ -59,11 +60,5 @@ internal static class LogFrame
         header[1] = header[2] = header[3] = 0;
         BinaryPrimitives.WriteInt32BigEndian(header[4..], length);
         output.Advance(HeaderSize);
-    }
-
-    private static void Append(PooledBuffer output, ReadOnlySpan<byte> bytes)
-    {
-        bytes.CopyTo(output.GetSpan(bytes.Length));
-        output.Advance(bytes.Length);
     }
 }

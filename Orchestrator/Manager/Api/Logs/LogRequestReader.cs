@@ -36,18 +36,11 @@ internal static class LogRequestReader
             : throw Failed("tail value must be a positive integer or \"all\"");
     }
 
-    /// <summary>Unix seconds with up to nine decimals; 0 or empty means no limit.</summary>
-    private static DateTimeOffset? Since(string text)
-    {
-        if (text is "" or "0")
-            return null;
-        var style = NumberStyles.AllowDecimalPoint;
-        var valid = decimal.TryParse(text, style, CultureInfo.InvariantCulture, out var seconds)
-            && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds();
-        return valid
-            ? DateTimeOffset.UnixEpoch.AddTicks((long)(seconds * TimeSpan.TicksPerSecond))
-            : throw Failed($"invalid value for since: '{text}' is not a Unix timestamp in seconds");
-    }
+    /// <summary>0 or empty means no limit.</summary>
+    private static DateTimeOffset? Since(string text) => text is "" or "0"
+        ? null
+        : QueryArguments.ParseUnixTime(text)
+            ?? throw Failed($"invalid value for since: '{text}' is not a Unix timestamp in seconds");
 
     /// <summary>Docker returns 500 for these errors.</summary>
     private static ApiException Failed(string message) => new(StatusCodes.Status500InternalServerError, message);

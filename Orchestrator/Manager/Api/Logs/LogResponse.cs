@@ -5,9 +5,7 @@ using Orchestrator.Manager.Api.Tasks;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>
-/// Streams log lines. Sends the headers immediately, batches the available lines, and flushes before waiting.
-/// </summary>
+/// <summary>Streams log lines. Sends the headers at once, batches the lines, and flushes before waiting.</summary>
 /// <param name="search">null selects all lines; TTY output has no lines and cannot be searched</param>
 internal sealed class LogResponse(HttpContext http, StateStore store, LogShape shape, LogSearch? search, bool follow)
 {
@@ -20,7 +18,8 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
 
     public async Task SendAsync(IAsyncEnumerable<LogLine> lines, CancellationToken ct)
     {
-        await StartAsync();
+        var typed = (http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest) >= ApiVersions.TypedLogs;
+        await Respond.BeginAsync(http, shape.Framed && typed ? FramedType : RawType);
         using var buffer = new PooledBuffer();
         // A terminal's output has no lines.
         await using var source = (shape.Framed ? LongLines.JoinAsync(lines, ct) : lines).GetAsyncEnumerator(ct);
@@ -49,12 +48,6 @@ internal sealed class LogResponse(HttpContext http, StateStore store, LogShape s
                 await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         return await next;
-    }
-
-    private Task StartAsync()
-    {
-        var typed = (http.Features.Get<RequestVersion>()?.Minor ?? ApiVersions.Newest) >= ApiVersions.TypedLogs;
-        return Respond.BeginAsync(http, shape.Framed && typed ? FramedType : RawType);
     }
 
     /// <summary>

@@ -2,9 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace Orchestrator.Manager.Api.Logs;
 
-/// <summary>
-/// Reassembles long lines, up to 1 MiB. Agents send them in pieces, interleaved with those of other tasks.
-/// </summary>
+/// <summary>Reassembles lines of up to 1 MiB, which agents send in pieces, interleaved with other tasks'.</summary>
 internal sealed class LongLines
 {
     private const int MaxLineBytes = 1 << 20;

@@ -92,18 +92,16 @@ internal sealed class ServiceLog(ManagerContext manager, ImmutableArray<ServiceI
     /// <summary>A failed reader cancels all the others, so that the log has no unreported gap.</summary>
     private async Task PumpAsync(IReadOnlyList<ServiceTask> tasks, LogOptions readOptions, CancellationTokenSource stop)
     {
-        var completed = false;
         try
         {
             if (tasks.Count > 0)
                 await foreach (var line in manager.ReadLogsAsync(tasks, readOptions, stop.Token))
                     await _lines.Writer.WriteAsync(line, stop.Token);
-            completed = true;
         }
-        finally
+        catch
         {
-            if (!completed)
-                await stop.CancelAsync();
+            await stop.CancelAsync();
+            throw;
         }
     }
 

@@ -28,12 +28,9 @@ internal static class AutoscaleGauges
                         let policy = state.PolicyOf(service)
                         where policy is not null
                         select new Measurement<long>(
-                            read(policy, state.AutoscalerOf(service.Id)?.Decisions.LastOrDefault()), LabelsOf(service));
+                            read(policy, state.AutoscalerOf(service.Id)?.Decisions.LastOrDefault()),
+                            StateGauges.LabelsOf(service.Namespace, service.Spec.Name));
                 },
                 null, help);
     }
-
-    private static KeyValuePair<string, object?>[] LabelsOf(Service service) => service.Namespace.Length == 0
-        ? [Label("service", service.Spec.Name)]
-        : [Label("namespace", service.Namespace), Label("service", service.Spec.Name)];
 }

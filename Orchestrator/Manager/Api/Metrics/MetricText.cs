@@ -11,7 +11,6 @@ internal sealed class MetricText(PooledBuffer buffer)
 {
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// <summary>Enough bytes for any formatted number.</summary>
     private const int MaxNumberBytes = 32;
 
     private static readonly SearchValues<char> Special = SearchValues.Create("\\\"\n");

@@ -47,13 +47,11 @@ internal sealed class TrafficGauges
     {
         foreach (var (series, counters) in _last?.Requests ?? [])
         {
-            long[] counts =
-                [.. Enumerable.Range(0, RequestCounters.Bounds.Length + 1).Select(at => BucketOf(counters, at))];
+            var buckets = Enumerable.Range(0, RequestCounters.Bounds.Length + 1);
+            long[] counts = [.. buckets.Select(index => counters.Buckets.ElementAtOrDefault(index))];
             text.BeginHistogram("swarmnet_http_request_duration_seconds", "Time to the response headers, with retries");
             text.AddBuckets(RequestCounters.Bounds, counts, counters.Seconds, LabelsOf(series));
         }
-
-        static long BucketOf(RequestCounters counters, int at) => counters.Buckets.ElementAtOrDefault(at);
     }
 
     /// <summary><c>via</c> distinguishes the gateway from a service that is named <c>gateway</c>.</summary>

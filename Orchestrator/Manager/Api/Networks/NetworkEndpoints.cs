@@ -148,9 +148,8 @@ internal sealed class NetworkEndpoints(ApiContext context)
     {
         var name = http.RouteText("id");
         if (PredefinedNetworks.NameOf(name) is { } predefined)
-            throw new ApiException(
-                StatusCodes.Status403Forbidden, $"{predefined} is a pre-defined network and cannot be removed",
-                ErrorCodes.PredefinedNetwork);
+            throw ApiException.Forbidden(
+                $"{predefined} is a pre-defined network and cannot be removed", ErrorCodes.PredefinedNetwork);
         if (HostEngine(http) is { } host && !IsInCluster(http, name) && !await IsClusterCopyAsync(host, name, http))
         {
             await host.ForwardAsync(http);

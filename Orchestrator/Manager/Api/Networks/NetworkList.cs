@@ -7,7 +7,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>Lists and filters local and cluster networks.</summary>
 internal static class NetworkList
 {
     /// <param name="state">null unless this node is a manager</param>

@@ -14,7 +14,6 @@ internal static class NetworkMapper
 {
     private const string DefaultIpam = "default";
 
-    /// <exception cref="ApiException">a setting is not supported</exception>
     public static NetworkSpec Read(NetworkCreateDto dto)
     {
         RejectUnsupported(dto);

@@ -25,7 +25,6 @@ internal static class NetworkPrivileges
     }
 
     /// <summary>A subnet's route takes precedence on the nodes, so a chosen subnet can capture any traffic.</summary>
-    /// <exception cref="ApiException">the caller must not create the network</exception>
     public static void RequireToCreate(Caller caller, NetworkSpec spec)
     {
         if (spec.Ingress)
@@ -38,7 +37,6 @@ internal static class NetworkPrivileges
             throw ApiException.Bad($"Ingress: the ingress network belongs to the namespace {Namespaces.Default}");
     }
 
-    /// <exception cref="ApiException">the caller must not remove the network</exception>
     public static void RequireToRemove(Caller caller, SwarmNetwork network)
     {
         if (Namespaces.FromStored(network.Namespace) is var owner && owner != caller.Namespace)

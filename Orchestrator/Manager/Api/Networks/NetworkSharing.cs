@@ -61,7 +61,7 @@ internal static class NetworkSharing
         return removed.Length == 0 ? [] : changes;
     }
 
-    /// <summary>An older agent's DNS server would expose other namespaces' names to the default namespace.</summary>
+    /// <summary>The DNS server of version 0.2 would expose other namespaces' names to the default namespace.</summary>
     private static bool LeaksDnsNames(Node node) => node is { IsDown: false, Description.Networking: not null }
         && !node.Description.Abilities.HasFlag(AgentAbilities.Teams);
 

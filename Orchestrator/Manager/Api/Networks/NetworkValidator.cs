@@ -4,15 +4,12 @@ using Orchestrator.Manager.Api.Services.Specs;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>
-/// Rejects network specs that no task could use. Subnets are validated on allocation: see <see cref="Subnets"/>.
-/// </summary>
+/// <summary>Rejects network specs that no task could use. <see cref="Subnets"/> validates the subnets.</summary>
 internal static class NetworkValidator
 {
     /// <summary>Drivers that allow only one network, which every node already has.</summary>
     private static readonly string[] SingletonDrivers = ["host", "null", "none"];
 
-    /// <exception cref="ApiException">the spec is invalid</exception>
     public static void Check(NetworkSpec spec)
     {
         if (NodeNetworks.Has(spec.Name) || spec.Name == "default")

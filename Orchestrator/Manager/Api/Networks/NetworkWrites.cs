@@ -6,17 +6,13 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Networks;
 
-/// <summary>Creates and removes networks.</summary>
 internal static class NetworkWrites
 {
-    /// <summary>
-    /// How long a removal waits for stopping tasks. A stack's networks are removed right after its services.
-    /// </summary>
+    /// <summary>The wait for stopping tasks: a stack's networks are removed right after its services.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMinutes(2);
 
     private static readonly TimeSpan DetachmentDelay = TimeSpan.FromSeconds(3);
 
-    /// <summary>The maximum number of a network's users listed in an error.</summary>
     private const int MaxListed = 10;
 
     public static async Task<NetworkId> CreateAsync(ManagerContext manager, NetworkSpec spec, CancellationToken ct)
@@ -52,7 +48,6 @@ internal static class NetworkWrites
     }
 
     /// <summary>Removes unused networks, except the ingress network and shared ones.</summary>
-    /// <param name="filter">selects the networks that may be removed</param>
     /// <returns>the names of the removed networks</returns>
     public static async Task<ImmutableArray<string>> PruneAsync(
         ManagerContext manager, Func<SwarmNetwork, bool> filter, CancellationToken ct)

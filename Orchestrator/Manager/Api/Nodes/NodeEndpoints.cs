@@ -51,11 +51,7 @@ internal sealed class NodeEndpoints(ApiContext context)
         await NodeWrites.UpdateAsync(manager, target, spec, http.Flag("force"), http.RequestAborted);
         var running = before.TasksOn(Lookups.Node(before, http.RouteText("id")).Id).Values
             .Where(task => task is { Desired: <= TaskState.Complete, Status.State: TaskState.Running });
-        if (StrandedTasks.WarningsFor(manager.State, running) is { Count: > 0 } warnings)
-            await Respond.JsonAsync(
-                http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
-        else
-            await Respond.EmptyAsync(http);
+        await Respond.WarningsAsync(http, StrandedTasks.WarningsFor(manager.State, running));
     }
 
     private async Task RemoveAsync(HttpContext http)

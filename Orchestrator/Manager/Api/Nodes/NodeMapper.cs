@@ -9,7 +9,6 @@ using Orchestrator.Manager.Clustering;
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>Maps nodes for one response.</summary>
-/// <param name="trust">the cluster's CA information</param>
 internal sealed class NodeMapper(ClusterTrust trust, GroupStatus group)
 {
     private const string OverlayPlugin = "Network/overlay";

@@ -10,7 +10,6 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
-/// <summary>Changes and removes nodes.</summary>
 internal static class NodeWrites
 {
     /// <summary>A role change sets the desired role. Raft membership follows, one member at a time.</summary>
@@ -38,8 +37,9 @@ internal static class NodeWrites
             };
             if (node.Spec.Role != spec.Role)
                 manager.Require(new Permission(Verb.Update, "node-role"), "a manager holds all secrets and the quorum");
-            if (node.Spec.Role != NodeRole.Manager && spec.Role == NodeRole.Manager)
-                RequireRoomForManager(state);
+            var isPromoted = node.Spec.Role != NodeRole.Manager && spec.Role == NodeRole.Manager;
+            if (isPromoted && ManagerCount.Problem(state.Nodes.Values) is { } tooMany)
+                throw ApiException.Bad(tooMany);
             if (!force && GatewayNodes.ChangeProblem(state, node, next) is { } refusal)
                 throw ApiException.Bad(refusal);
             var isDemoted = node.Spec.Role == NodeRole.Manager && spec.Role == NodeRole.Worker;
@@ -82,12 +82,6 @@ internal static class NodeWrites
                 ? removal
                 : ManagerLoss.Decide(state, group, node, force: false).Concat(removal);
         }, ct);
-
-    private static void RequireRoomForManager(StateSnapshot state)
-    {
-        if (ManagerCount.Problem(state.Nodes.Values) is { } problem)
-            throw ApiException.Bad(problem);
-    }
 
     /// <summary>Removal replaces the node's tasks immediately, so exclusive ones must have stopped.</summary>
     private static void RequireTasksStopped(StateSnapshot state, Node node)

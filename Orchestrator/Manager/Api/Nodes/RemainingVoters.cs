@@ -5,7 +5,6 @@ namespace Orchestrator.Manager.Api.Nodes;
 /// <summary>The voters that would remain after a removal, as seen from this manager.</summary>
 internal readonly record struct RemainingVoters(int All, int Reachable)
 {
-    /// <summary>The quorum size.</summary>
     public int Needed => (All / 2) + 1;
 
     /// <summary>How many more voters may fail; negative means loss of quorum.</summary>

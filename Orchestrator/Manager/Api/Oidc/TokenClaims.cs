@@ -7,17 +7,13 @@ using Orchestrator.Manager.Api.Access;
 namespace Orchestrator.Manager.Api.Oidc;
 
 /// <summary>The claims of a validated token, and the principal that a provider's mappings derive from them.</summary>
-internal sealed class TokenClaims
+internal sealed class TokenClaims(JsonElement payload, DateTimeOffset expiresAt)
 {
     private const string Email = "email";
     private const int MaxTextLength = 200;
     private const int DigestLength = 16;
 
-    private readonly JsonElement _payload;
-
-    public TokenClaims(JsonElement payload, DateTimeOffset expiresAt) => (_payload, ExpiresAt) = (payload, expiresAt);
-
-    public DateTimeOffset ExpiresAt { get; }
+    public DateTimeOffset ExpiresAt { get; } = expiresAt;
 
     /// <summary>Entra ID has only <c>xms_edov</c>: the user's tenant has verified the domain of the address.</summary>
     private bool IsEmailVerified =>
@@ -26,7 +22,7 @@ internal sealed class TokenClaims
     /// <summary>The items of a list, or the only value. An e-mail address counts only if it is verified.</summary>
     /// <param name="claim">a name, or a path such as <c>realm_access.roles</c></param>
     public IEnumerable<string> Values(string claim) =>
-        (claim == Email && !IsEmailVerified ? null : Find(_payload, claim)) switch
+        (claim == Email && !IsEmailVerified ? null : Find(payload, claim)) switch
         {
             null => [],
             { ValueKind: JsonValueKind.Array } list => list.EnumerateArray().Select(TextOf).OfType<string>(),

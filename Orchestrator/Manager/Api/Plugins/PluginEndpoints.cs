@@ -19,8 +19,10 @@ internal sealed class PluginEndpoints(ApiContext context)
     {
         routes.MapGet(Route, ListAsync).Requires(Verb.Read, "plugin");
         routes.MapGet($"{Route}/{{name}}", InspectAsync).Requires(Verb.Read, "plugin");
-        routes.MapPost($"{Route}/{{name}}/enable", EnableAsync).Requires(Verb.Update, "plugin");
-        routes.MapPost($"{Route}/{{name}}/set", SetAsync).Requires(Verb.Update, "plugin");
+        routes.MapPost($"{Route}/{{name}}/enable", http => UpdateAsync(http, enables: true))
+            .Requires(Verb.Update, "plugin");
+        routes.MapPost($"{Route}/{{name}}/set", http => UpdateAsync(http, enables: false))
+            .Requires(Verb.Update, "plugin");
         routes.MapPost($"{Route}/{{name}}/disable", DisableAsync).Requires(Verb.Update, "plugin");
     }
 
@@ -48,10 +50,6 @@ internal sealed class PluginEndpoints(ApiContext context)
             throw ApiException.Missing($"plugin {name} not found");
         await Respond.JsonAsync(http, plugin, PluginJson.Wire.ClusterPluginDto);
     }
-
-    private Task EnableAsync(HttpContext http) => UpdateAsync(http, enables: true);
-
-    private Task SetAsync(HttpContext http) => UpdateAsync(http, enables: false);
 
     private async Task UpdateAsync(HttpContext http, bool enables)
     {

@@ -1,9 +1,9 @@
 using Orchestrator.Core.Plugins;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Manager.Leader;
 
 namespace Orchestrator.Manager.Api.Plugins;
 
-/// <summary>One node's plugin reports.</summary>
 /// <param name="Absent">the phase of a plugin without a report</param>
 /// <param name="Error">the reason for that phase</param>
 internal sealed record NodePlugins(
@@ -40,12 +40,20 @@ internal static class PluginSurvey
                 return new(node, context.Plugins?.Inspect(name) ?? []);
             if (!node.IsReady)
                 return new(node, [], PluginPhase.Unknown, "the node is not ready");
-            if (!node.Description.Abilities.HasFlag(AgentAbilities.Plugins))
+            if (!node.Description.Abilities.HasFlag(AgentAbilities.Plugins)) // version 0.2 or earlier
                 return new(node, [], PluginPhase.Unsupported, "the node runs an older version of swarmnet");
             await permits.WaitAsync(ct);
+            using var timeout = new CancellationTokenSource(NodeTimeout, manager.Time);
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token, deadline.Token);
             try
             {
-                return await QueryAsync(manager, node, name, deadline.Token, ct);
+                return new(node, await QueryAsync(manager.Streams, node.Id, name, stop.Token));
+            }
+            catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
+                || (e is OperationCanceledException && !ct.IsCancellationRequested))
+            {
+                var reason = e is OperationCanceledException ? "the node did not respond" : e.Message;
+                return new(node, [], PluginPhase.Unknown, reason);
             }
             finally
             {
@@ -54,27 +62,15 @@ internal static class PluginSurvey
         }
     }
 
-    private static async Task<NodePlugins> QueryAsync(
-        ManagerContext manager, Node node, string name, CancellationToken deadline, CancellationToken ct)
+    private static async Task<ImmutableArray<PluginReport>> QueryAsync(
+        INodeStreams streams, NodeId node, string name, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(NodeTimeout, manager.Time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token, deadline);
-        try
-        {
-            await using var stream = await manager.Streams.OpenAsync(
-                node.Id, new PluginStreamRequest { Name = name }, stop.Token);
-            await stream.CompleteWritesAsync(stop.Token);
-            List<PluginReport> reports = [];
-            while (reports.Count < 2 * PluginDirectory.MaxPlugins
-                && await FrameStream.ReadFrameAsync<PluginReport>(stream, PluginReport.MaxBytes, stop.Token) is { } one)
-                reports.Add(one);
-            return new(node, [.. reports]);
-        }
-        catch (Exception e) when (e is NodeStreamException or IOException or InvalidDataException
-            || (e is OperationCanceledException && !ct.IsCancellationRequested))
-        {
-            var reason = e is OperationCanceledException ? "the node did not respond" : e.Message;
-            return new(node, [], PluginPhase.Unknown, reason);
-        }
+        await using var stream = await streams.OpenAsync(node, new PluginStreamRequest { Name = name }, ct);
+        await stream.CompleteWritesAsync(ct);
+        List<PluginReport> reports = [];
+        while (reports.Count < 2 * PluginDirectory.MaxPlugins
+            && await FrameStream.ReadFrameAsync<PluginReport>(stream, PluginReport.MaxBytes, ct) is { } one)
+            reports.Add(one);
+        return [.. reports];
     }
 }

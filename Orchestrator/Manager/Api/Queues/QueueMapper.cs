@@ -11,7 +11,6 @@ internal static class QueueMapper
     private const int MaxGuarantees = 16;
 
     /// <returns>null if no setting is left</returns>
-    /// <exception cref="ApiException">a value is invalid</exception>
     public static QueueSettings? Apply(QueueSettings? stored, QueueSettingsDto request)
     {
         stored ??= new();

@@ -2,7 +2,6 @@ using Orchestrator.Core.Recovery;
 
 namespace Orchestrator.Manager.Api.Recovery;
 
-/// <summary>Validates backup passphrases.</summary>
 internal static class Passphrases
 {
     /// <exception cref="ApiException">the passphrase is missing or too long</exception>

@@ -13,26 +13,21 @@ internal static class RestoreRequestReader
     private const int MaxJsonBytes = 64 * 1024;
 
     /// <summary>Leaves the stream positioned at the start of the backup.</summary>
-    /// <exception cref="ApiException">the body is malformed</exception>
     public static async Task<RestoreCommand> ReadAsync(Stream body, CancellationToken ct)
     {
         var length = BinaryPrimitives.ReadUInt32BigEndian(await TakeAsync(body, sizeof(uint), ct));
         if (length > MaxJsonBytes)
             throw Malformed();
-        var dto = Parse(await TakeAsync(body, (int)length, ct));
-        return new RestoreCommand
-        {
-            Passphrase = Passphrases.Checked(dto.Passphrase),
-            ListenAddress = dto.ListenAddr ?? "",
-            AdvertiseAddress = dto.AdvertiseAddr ?? "",
-        };
-    }
-
-    private static RestoreRequestDto Parse(byte[] json)
-    {
+        var json = await TakeAsync(body, (int)length, ct);
         try
         {
-            return JsonSerializer.Deserialize(json, WireJson.Default.RestoreRequestDto) ?? throw Malformed();
+            var dto = JsonSerializer.Deserialize(json, WireJson.Default.RestoreRequestDto) ?? throw Malformed();
+            return new RestoreCommand
+            {
+                Passphrase = Passphrases.Checked(dto.Passphrase),
+                ListenAddress = dto.ListenAddr ?? "",
+                AdvertiseAddress = dto.AdvertiseAddr ?? "",
+            };
         }
         catch (JsonException)
         {

@@ -7,7 +7,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Scheduling;
 
-/// <summary>Rebalances tasks across nodes.</summary>
 internal sealed class RebalanceEndpoints(ApiContext context)
 {
     private const int DefaultMoves = 10;

@@ -20,7 +20,6 @@ internal sealed class RebalanceWrites(
         return Rebalancer.Plan(state, scope, manager.Time.GetUtcNow(), usage);
     }
 
-    /// <returns>the plan that was started</returns>
     public async Task<RebalancePlan> BeginAsync(CancellationToken ct)
     {
         var plan = Plan(manager.State);

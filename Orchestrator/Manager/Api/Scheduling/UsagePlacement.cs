@@ -43,7 +43,7 @@ internal static class UsagePlacement
         ClusterLevel.Require(manager, Formats.Usage, "node weights");
     }
 
-    /// <summary>A label that an older version stored without knowing it must not block other changes.</summary>
+    /// <summary>A label that version 0.2 or earlier stored without validation must not block other changes.</summary>
     private static string? Changed(
         ImmutableSortedDictionary<string, string> labels, ImmutableSortedDictionary<string, string> before,
         string name) =>

@@ -6,7 +6,6 @@ namespace Orchestrator.Manager.Api.Secrets;
 /// <summary>Checks a secret whose values come from a plugin.</summary>
 internal static class DriverValidator
 {
-    /// <exception cref="ApiException">the secret has a driver, and cannot be stored with it</exception>
     public static void Check(ManagerContext manager, TaskFile file)
     {
         if (file.Driver is not { } driver)

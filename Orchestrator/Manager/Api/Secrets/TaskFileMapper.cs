@@ -12,7 +12,6 @@ internal static class TaskFileMapper
     /// <summary>The only supported templating driver.</summary>
     private const string Templates = "golang";
 
-    /// <exception cref="ApiException">the driver or templating is not supported</exception>
     public static TaskFile Read(FileKind kind, FileId id, TaskFileSpecDto dto)
     {
         var driver = dto.Driver is { Name.Length: > 0 } or { Options.Count: > 0 } ? dto.Driver : null;
@@ -46,7 +45,6 @@ internal static class TaskFileMapper
     };
 
     /// <summary>Builds the next version. Omitted fields keep their value, except for the data.</summary>
-    /// <inheritdoc cref="Read(FileKind, FileId, TaskFileSpecDto)"/>
     public static TaskFile ReadNext(FileKind kind, TaskFile present, TaskFileSpecDto dto)
     {
         if (dto.Name is { Length: > 0 } name && name != present.Name)

@@ -27,7 +27,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
     private Task ListAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
-        var (state, space) = (manager.State, Namespaces.ToStored(manager.Caller.Namespace));
+        var (state, space) = (manager.State, manager.Namespace);
         var services = ServicesByAccount(state, space);
         IReadOnlyList<ServiceAccountDto> list =
         [
@@ -48,7 +48,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
             Id = manager.Ids.Next(),
             Meta = ObjectMeta.New(manager.Time.GetUtcNow()),
             Name = request.Name,
-            Namespace = Namespaces.ToStored(manager.Caller.Namespace),
+            Namespace = manager.Namespace,
             Bindings = RoleBindings.Parse(request.Roles, manager.Caller.Namespace),
         };
         if (account.Bindings.IsEmpty)
@@ -64,7 +64,7 @@ internal sealed class ServiceAccountEndpoints(ApiContext context)
         var (manager, name) = (context.RequireManager(http), http.RouteText("name"));
         await manager.UntilAcceptedAsync(state =>
         {
-            var account = state.AccountsIn(Namespaces.ToStored(manager.Caller.Namespace))
+            var account = state.AccountsIn(manager.Namespace)
                 .FirstOrDefault(stored => stored.Name == name || stored.Id == name)
                 ?? throw ApiException.Missing($"service account {name} not found");
             RoleBindings.RequireHeld(manager.Caller, state, account.Bindings, $"service account {name} has it");

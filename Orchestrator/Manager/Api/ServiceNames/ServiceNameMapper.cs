@@ -9,7 +9,6 @@ namespace Orchestrator.Manager.Api.ServiceNames;
 /// <summary>Converts service names between contracts and the model. Pure.</summary>
 internal static class ServiceNameMapper
 {
-    /// <exception cref="ApiException">the spec is not valid</exception>
     public static ServiceNameSpec Read(StateSnapshot state, ServiceNameSpecDto request)
     {
         if (ServiceNameRules.ProblemOf(request) is { } problem)

@@ -39,6 +39,7 @@ internal static class ServiceNameWrites
     private static ServiceNameSpecDto Comparable(ServiceNameSpec spec) =>
         ServiceNameMapper.Write(spec, spec.Network.Value);
 
+    /// <summary>Version 0.2 has no service names, and version 0.3 none for single replicas.</summary>
     public static Node? FindOlderNode(StateSnapshot state, ServiceNameSpec spec)
     {
         var needs = ServiceNameNeeds.Of(spec);

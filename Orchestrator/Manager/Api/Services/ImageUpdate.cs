@@ -20,7 +20,8 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
     {
         while (true)
         {
-            var service = manager.State.Service(hook.ServiceId) ?? throw Gone(hook);
+            var service = manager.State.Service(hook.ServiceId)
+                ?? throw ApiException.Missing($"the service of deploy webhook {hook.Id} no longer exists");
             var before = service.Spec.Template.Container.Image;
             var desired = Requested(service.Spec, tag, named);
             var found = await ResolveAsync(service, desired, isExplicit: tag.Length + named.Length > 0, ct);
@@ -37,9 +38,6 @@ internal sealed class ImageUpdate(ManagerContext manager, RegistryClient registr
                 };
         }
     }
-
-    private static ApiException Gone(ServiceHook hook) =>
-        ApiException.Missing($"the service of deploy webhook {hook.Id} no longer exists");
 
     private ImageName Requested(ServiceSpec spec, string tag, string named)
     {

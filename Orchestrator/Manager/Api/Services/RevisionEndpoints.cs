@@ -26,7 +26,7 @@ internal sealed class RevisionEndpoints(ApiContext context)
         routes.MapPost($"{Service}/promote", http => ServiceWrites.PromoteAsync(
             context.RequireManager(http), Target(http), http.RequestAborted).ThenEmptyAsync(http))
             .Requires(Verb.Update, "service");
-        routes.MapPost($"{Service}/abort", async http => await RespondAsync(
+        routes.MapPost($"{Service}/abort", async http => await Respond.WarningsAsync(
             http, await ServiceWrites.AbortAsync(context.RequireManager(http), Target(http), http.RequestAborted)))
             .Requires(Verb.Update, "service");
         ReviewEndpoint.Map(routes, context);
@@ -65,14 +65,9 @@ internal sealed class RevisionEndpoints(ApiContext context)
     private async Task RollBackAsync(HttpContext http)
     {
         var number = http.Number("to", "revision") ?? throw ApiException.Bad("to: a revision number is required");
-        await RespondAsync(http, await ServiceWrites.RollBackAsync(
+        await Respond.WarningsAsync(http, await ServiceWrites.RollBackAsync(
             context.RequireManager(http), Target(http), number, http.RequestAborted));
     }
-
-    private static Task RespondAsync(HttpContext http, IReadOnlyList<string> warnings) => warnings.Count == 0
-        ? Respond.EmptyAsync(http)
-        : Respond.JsonAsync(
-            http, new ServiceUpdateResponseDto { Warnings = warnings }, WireJson.Default.ServiceUpdateResponseDto);
 
     private static ServiceVersion Target(HttpContext http) => new(http.RouteText("id"), http.ObjectVersion("service"));
 }

@@ -97,15 +97,14 @@ internal sealed class ServiceEndpoints(ApiContext context)
             AutoscaleRequests.KeepCount(body, before, stored);
             var references = new StackReferences(manager, stored.Spec);
             var spec = references.Resolve(ServiceSpecMapper.Read(body));
-            var warnings = await ServiceWrites.UpdateAsync(
-                manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy"));
-            warnings = [.. warnings, .. KeptPodWarnings.Of(manager.State, stored)];
-            warnings = [.. warnings, .. references.Warnings];
+            var warnings = new List<string>(await ServiceWrites.UpdateAsync(
+                manager, target, spec, RegistryAuth(http, keepsPod), http.RequestAborted, http.Flag("deploy")));
+            warnings.AddRange(KeptPodWarnings.Of(manager.State, stored));
+            warnings.AddRange(references.Warnings);
             if (http.Flag("deploy") || UserAgents.IsDocker(manager.UserAgent))
-                warnings = [.. warnings, .. MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id))];
-            warnings = [.. warnings, .. await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec)];
-            warnings =
-                [.. warnings, .. UnboundPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent)];
+                warnings.AddRange(MaintenanceWarnings.Of(stored, manager.State.Service(stored.Id)));
+            warnings.AddRange(await ImageVolumeWarnings.FindAsync(context, http, stored.Id, stored.Spec));
+            warnings.AddRange(UnboundPaths.AfterWrite(manager.State, stored.Id, http.Request.Headers.UserAgent));
             answer.Warnings = PluginReviews.Join(
                 SpecWarnings.Of(spec with { Name = stored.Spec.Name }, before), warnings);
         }

@@ -22,13 +22,14 @@ internal static class ServiceMapper
         UpdatedAt = service.Meta.UpdatedAt,
         Spec = ServiceSpecMapper.Write(
             insertDefaults ? SpecDefaults.Insert(state.ScaledSpecOf(service)) : state.ScaledSpecOf(service)),
-        PreviousSpec = Previous(state, service),
+        PreviousSpec = Revisions.Previous(state, service) is { } before ? ServiceSpecMapper.Write(before) : null,
         Endpoint = Endpoint(state, service),
         UpdateStatus = UpdateGate.StatusOf(state, service) is { } update ? Update(update) : null,
         JobStatus = service.Job is { } job ? Job(job, service, now) : null,
         Urls = RouteMapper.UrlsWithPorts(state, service),
     };
 
+    /// <summary>Excludes stopping and lost tasks, whose replacements are counted instead.</summary>
     public static ServiceStatusDto Status(StateSnapshot state, Service service)
     {
         var (running, wanted, completed) = (new HashSet<TaskSlot>(), new HashSet<TaskSlot>(), 0UL);
@@ -38,7 +39,7 @@ internal static class ServiceMapper
                 continue;
             if (!NodeFitness.IsLost(state, task) && task.Status.State != TaskState.Complete)
                 wanted.Add(task.Place);
-            if (IsRunning(state, task))
+            if (task.Status.CurrentState == TaskState.Running && !NodeFitness.IsLost(state, task))
                 running.Add(task.Place);
             completed += task.Status.State == TaskState.Complete ? 1UL : 0;
         }
@@ -54,14 +55,6 @@ internal static class ServiceMapper
             CompletedTasks = mode.IsJob ? completed : 0,
         };
     }
-
-    /// <summary>Excludes stopping and lost tasks, whose replacements are counted instead.</summary>
-    private static bool IsRunning(StateSnapshot state, ServiceTask task) =>
-        task is { Desired: <= TaskState.Complete, Status.CurrentState: TaskState.Running }
-        && !NodeFitness.IsLost(state, task);
-
-    private static ServiceSpecDto? Previous(StateSnapshot state, Service service) =>
-        Revisions.Previous(state, service) is { } before ? ServiceSpecMapper.Write(before) : null;
 
     /// <summary>Without ports and networks, the endpoint's spec is empty, as in Docker.</summary>
     private static EndpointDto Endpoint(StateSnapshot state, Service service)

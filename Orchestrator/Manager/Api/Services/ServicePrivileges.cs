@@ -21,7 +21,6 @@ internal static class ServicePrivileges
 
     /// <summary>Called for every transaction of the API, on each attempt.</summary>
     /// <returns>the changes with the specs' restrictions, and with the objects that the decision depends on</returns>
-    /// <exception cref="ApiException">the caller must not make them</exception>
     public static ImmutableArray<Change> Admit(
         ManagerContext manager, StateSnapshot state, ImmutableArray<Change> changes)
     {
@@ -55,7 +54,6 @@ internal static class ServicePrivileges
     }
 
     /// <summary>Called before exec, copy and port forwarding.</summary>
-    /// <exception cref="ApiException">the caller must not enter the task</exception>
     public static void RequireToEnter(ManagerContext manager, StateSnapshot state, ServiceTask task)
     {
         if (manager.Caller.Has(Unchecked))

@@ -142,7 +142,6 @@ internal static class ServiceWrites
 
     /// <summary>An automated update, such as from a deploy webhook.</summary>
     /// <param name="change">returns null to skip the update because the service has changed meanwhile</param>
-    /// <param name="madeBy">the author recorded in the revision history</param>
     /// <returns>null if the update was skipped</returns>
     public static async Task<IReadOnlyList<string>?> ChangeAsync(
         ManagerContext manager, ServiceId id, Func<ServiceSpec, ServiceSpec?> change, string madeBy,

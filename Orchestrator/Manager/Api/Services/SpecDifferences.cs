@@ -66,13 +66,10 @@ internal static class SpecDifferences
                 Field = field, Before = string.Join(' ', before), After = string.Join(' ', after),
             });
         else
-            AddEach(field, gone, added, changes);
-    }
-
-    private static void AddEach(string field, string[] gone, string[] added, List<SpecChangeDto> changes)
-    {
-        changes.AddRange(gone.Select(item => new SpecChangeDto { Field = field, Before = item }));
-        changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = item }));
+        {
+            changes.AddRange(gone.Select(item => new SpecChangeDto { Field = field, Before = item }));
+            changes.AddRange(added.Select(item => new SpecChangeDto { Field = field, After = item }));
+        }
     }
 
     private static IEnumerable<string> Names(JsonNode? node) =>

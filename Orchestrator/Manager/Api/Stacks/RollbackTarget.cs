@@ -38,7 +38,7 @@ internal sealed class RollbackTarget(StateSnapshot state, StackRevision revision
 
     public bool IsSkipped(ServiceSpec recorded) => MayBeHook(recorded) || IsOneShot(recorded);
 
-    /// <summary>Earlier versions stored a hook as a plain Job, so any Job that was pruned may be one.</summary>
+    /// <summary>Version 0.3 stored a hook as a plain Job, so any Job that was pruned may be one.</summary>
     public bool MayBeHook(ServiceSpec recorded)
     {
         if (IsHook(recorded))

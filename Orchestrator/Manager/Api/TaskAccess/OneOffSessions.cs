@@ -4,9 +4,7 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Api.TaskAccess;
 
-/// <summary>
-/// Tracks this manager's <c>exec --new</c> sessions, and removes jobs that have none, as after a daemon crash.
-/// </summary>
+/// <summary>Tracks this manager's <c>exec --new</c> sessions, and removes orphaned jobs, as after a crash.</summary>
 public sealed class OneOffSessions
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);

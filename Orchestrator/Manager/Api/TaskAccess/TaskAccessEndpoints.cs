@@ -94,7 +94,7 @@ internal sealed partial class TaskAccessEndpoints(ApiContext context)
     private ManagerContext RequireManager(HttpContext http)
     {
         if (!HasCredential(http) && http.Request.Headers.Origin.Count > 0)
-            throw new ApiException(StatusCodes.Status403Forbidden, "browsers can reach tasks only through the web UI");
+            throw ApiException.Forbidden("browsers can reach tasks only through the web UI");
         return context.RequireManager(http);
     }
 

@@ -88,7 +88,8 @@ internal static class TaskTargets
     private static IEnumerable<ServiceTask>? WithOrdinal(StateSnapshot state, string text)
     {
         var dash = text.LastIndexOf('-');
-        if (dash <= 0 || !int.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var at))
+        if (dash <= 0
+            || !int.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out var at))
             return null;
         var stem = text[..dash];
         var services = state.ServiceNamed(stem) is { } named

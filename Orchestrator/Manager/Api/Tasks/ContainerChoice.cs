@@ -20,7 +20,7 @@ internal static class ContainerChoice
     public static bool Has(StateSnapshot state, ServiceTask task, string name) =>
         name.Length == 0 || IsMember(state, task, name) || name == MainName(state, task);
 
-    /// <summary>An agent without pods would ignore the selection, and use the main container.</summary>
+    /// <summary>An agent before version 0.3 would ignore the selection, and use the main container.</summary>
     public static string? NodeProblem(StateSnapshot state, ServiceTask task) =>
         task.NodeId is { } id && state.Node(id)?.Description is { } node
         && !node.Abilities.HasFlag(AgentAbilities.Pods)

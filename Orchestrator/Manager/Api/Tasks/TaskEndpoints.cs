@@ -53,9 +53,6 @@ internal sealed class TaskEndpoints(ApiContext context)
         return Respond.JsonAsync(http, new TaskMapper(state).Write(task), WireJson.Default.TaskDto);
     }
 
-    private async Task ReplaceAsync(HttpContext http)
-    {
-        await TaskWrites.ReplaceAsync(context.RequireManager(http), http.RouteText("id"), http.RequestAborted);
-        await Respond.EmptyAsync(http);
-    }
+    private Task ReplaceAsync(HttpContext http) => TaskWrites.ReplaceAsync(
+        context.RequireManager(http), http.RouteText("id"), http.RequestAborted).ThenEmptyAsync(http);
 }

@@ -1,6 +1,5 @@
 namespace Orchestrator.Manager.Api.Usage;
 
-/// <summary>The source of the tasks' current resource usage.</summary>
 public interface ITaskStats
 {
     /// <returns>the stats by task; omits tasks that could not be measured</returns>

@@ -9,7 +9,6 @@ internal static class DeployWebhookWrites
 {
     private const int MaxHooks = 20;
 
-    /// <returns>the webhook, and the secret for its URL</returns>
     public static async Task<(ServiceHook Hook, string Secret)> CreateAsync(
         ManagerContext manager, string service, CancellationToken ct)
     {

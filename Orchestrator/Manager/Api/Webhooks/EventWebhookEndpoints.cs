@@ -54,7 +54,7 @@ internal sealed class EventWebhookEndpoints(ApiContext context)
         var (manager, name) = (context.RequireManager(http), http.RouteText("id"));
         var sending = (http.Place("place"), http.Place("from")) switch
         {
-            ({ } place, null) => EventWebhookWrites.RedeliverOneAsync(manager, name, place, http.RequestAborted),
+            ({ } cursor, null) => EventWebhookWrites.RedeliverOneAsync(manager, name, cursor, http.RequestAborted),
             (null, { } from) => EventWebhookWrites.RewindAsync(manager, name, from, http.RequestAborted),
             _ => throw ApiException.Bad(
                 "specify either 'place' (the cursor of one event) or 'from' (the cursor to redeliver from)"),

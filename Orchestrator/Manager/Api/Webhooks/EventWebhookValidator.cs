@@ -14,7 +14,6 @@ internal static class EventWebhookValidator
     private const int MaxUrlLength = 2000;
     private const int MaxPatterns = 100;
 
-    /// <exception cref="ApiException">names the invalid field</exception>
     public static void Check(Hook hook)
     {
         SpecValidator.Name(hook.Name);

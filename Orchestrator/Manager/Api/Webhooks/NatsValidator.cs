@@ -21,7 +21,6 @@ internal static partial class NatsValidator
         || url.StartsWith("tls://", StringComparison.OrdinalIgnoreCase);
 
     /// <returns>each server with its port</returns>
-    /// <exception cref="ApiException">the list is invalid</exception>
     public static ImmutableArray<Uri> Servers(string list)
     {
         ImmutableArray<Uri> servers = [.. list.Split(',', StringSplitOptions.TrimEntries).Select(Server)];
@@ -31,7 +30,6 @@ internal static partial class NatsValidator
             "Url: use either tls:// or nats:// for all servers; a mix could send the credentials unencrypted");
     }
 
-    /// <exception cref="ApiException">names the invalid setting</exception>
     public static void Check(NatsSettings nats)
     {
         if (nats.Subject.Length > MaxSubject || !SubjectPattern().IsMatch(nats.Subject))

@@ -2,7 +2,6 @@ using Orchestrator.Core.Names;
 
 namespace Orchestrator.Manager.Leader.Autoscaling;
 
-/// <summary>The address of the cluster's Prometheus server.</summary>
 internal static class PrometheusUrl
 {
     private const int MaxLength = 4096;

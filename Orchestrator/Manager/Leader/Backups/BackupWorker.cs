@@ -33,7 +33,8 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
             return;
         if (!BackupPlanner.MayAttempt(run))
         {
-            await FinishAsync(new ResticResult { Error = Interrupted(run) }, ct);
+            var error = run.Waiting.Length > 0 ? run.Waiting : "the run was interrupted by a change of leader";
+            await FinishAsync(new ResticResult { Error = error }, ct);
             return;
         }
         await UpdateAsync(latest => latest with { Attempts = latest.Attempts + 1, Waiting = "" }, ct);
@@ -52,11 +53,9 @@ internal sealed class BackupWorker(BackupContext context, string id, BackupPhase
         }
     }
 
-    private static string Interrupted(BackupRun run) =>
-        run.Waiting.Length > 0 ? run.Waiting : "the run was interrupted by a change of leader";
-
     /// <summary>The text comes from a task or a server, and is printed on terminals.</summary>
-    public static string Clean(string text) => string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
+    public static string Clean(string text) =>
+        string.Concat(text.Take(1000).Select(c => char.IsControl(c) ? ' ' : c));
 
     private string OnNode(BackupRun run, string message) =>
         context.Store.Current.Node(run.NodeId ?? context.Self) is { } node

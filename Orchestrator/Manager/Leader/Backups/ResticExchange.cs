@@ -2,9 +2,7 @@ using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Manager.Leader.Backups;
 
-/// <summary>
-/// The manager's end of a restic stream. It concurrently receives reports, sends heartbeats and sends the input.
-/// </summary>
+/// <summary>The manager's end of a restic stream: receives reports while it sends heartbeats and input.</summary>
 internal sealed class ResticExchange(INodeStreams streams, TimeProvider time)
 {
     /// <summary>Longer than the agent's lease, so that restic has stopped before the manager gives up.</summary>

@@ -17,7 +17,6 @@ internal sealed class AcmeException(string message) : Exception(message)
     /// <summary>The CA could not fetch the challenge.</summary>
     public bool IsValidation { get; init; }
 
-    /// <summary>A request got no response in time.</summary>
     public bool IsTimeout { get; init; }
 
     public bool IsRateLimit => Type == "rateLimited" || Status == 429;

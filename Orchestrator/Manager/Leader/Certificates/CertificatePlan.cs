@@ -166,7 +166,6 @@ internal sealed class CertificatePlan
         }
     }
 
-    /// <summary>Until when an unused row is kept.</summary>
     private static DateTimeOffset? EndOf(DomainCertificate row, bool hasRoom)
     {
         var expiry = row.Current?.NotAfter;

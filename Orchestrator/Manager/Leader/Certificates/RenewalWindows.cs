@@ -25,7 +25,6 @@ internal static class RenewalWindows
 
     /// <param name="response">null if the request failed</param>
     /// <param name="random">in [0, 1)</param>
-    /// <returns>the row's certificate with its new schedule</returns>
     public static IssuedCertificate Apply(
         DomainCertificate row, AcmeResponse? response, double random, DateTimeOffset now)
     {

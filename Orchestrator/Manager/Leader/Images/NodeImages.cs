@@ -94,7 +94,8 @@ internal sealed class NodeImages(INodeStreams streams, TimeProvider time)
     }
 
     /// <exception cref="IOException">the read timed out</exception>
-    private async Task<T> WithinAsync<T>(TimeSpan limit, Func<CancellationToken, Task<T>> read, CancellationToken ct)
+    private async Task<T> WithinAsync<T>(
+        TimeSpan limit, Func<CancellationToken, Task<T>> read, CancellationToken ct)
     {
         using var timeout = new CancellationTokenSource(limit, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);

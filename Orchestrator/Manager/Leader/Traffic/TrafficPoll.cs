@@ -14,7 +14,7 @@ internal static class TrafficPoll
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan IntervalPerNode = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Nodes of an older version have no proxy.</summary>
+    /// <summary>Nodes of version 0.2 or earlier have no proxy.</summary>
     public static IEnumerable<Node> NodesOf(StateSnapshot state) => state.Nodes.Values.Where(node =>
         node is { Description.Networking: not null, Status.HasLeft: false }
         && node.Description.Abilities.HasFlag(AgentAbilities.Gateway));

@@ -3,9 +3,7 @@ using Orchestrator.Control.Store;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>
-/// Delivers cluster events to webhooks while this manager is the leader. No webhook waits for another.
-/// </summary>
+/// <summary>Delivers cluster events to webhooks on the leader. No webhook waits for another.</summary>
 internal sealed class HookLoop(HookContext context, ILogger logger)
 {
     private readonly SortedDictionary<string, WebhookWorker> _workers = new(StringComparer.Ordinal);
@@ -27,30 +25,20 @@ internal sealed class HookLoop(HookContext context, ILogger logger)
 
     private async Task<NextStep> StepAsync(CancellationToken ct)
     {
-        await CollectBatchesAsync();
+        foreach (var (id, batch) in _batches.Where(pair => pair.Value.IsCompleted).ToArray())
+        {
+            _batches.Remove(id);
+            await batch;
+        }
         var state = context.Store.Current;
-        await CloseRemovedAsync(state);
+        foreach (var (id, removed) in _workers.Where(pair => !state.Hooks.ContainsKey(pair.Key)).ToArray())
+            if (!_batches.ContainsKey(id) && _workers.Remove(id))
+                await removed.DisposeAsync();
         StartBatches(state, ct);
         var due = _workers.Where(worker => !_batches.ContainsKey(worker.Key)).Select(worker => worker.Value.Due).Min();
         return new(
             due - context.Time.GetUtcNow(), change => _workers.Count > 0 || !change.Snapshot.Hooks.IsEmpty,
             _batches.Values);
-    }
-
-    private async Task CollectBatchesAsync()
-    {
-        foreach (var (id, batch) in _batches.Where(batch => batch.Value.IsCompleted).ToArray())
-        {
-            _batches.Remove(id);
-            await batch;
-        }
-    }
-
-    private async Task CloseRemovedAsync(StateSnapshot state)
-    {
-        foreach (var (id, worker) in _workers.Where(worker => !state.Hooks.ContainsKey(worker.Key)).ToArray())
-            if (!_batches.ContainsKey(id) && _workers.Remove(id))
-                await worker.DisposeAsync();
     }
 
     private void StartBatches(StateSnapshot state, CancellationToken ct)

@@ -28,7 +28,6 @@ internal sealed record HookStep(HookProgress Progress, HookSend? Send, DateTimeO
 
 /// <summary>Tracks the probes for an event that the receiver accepts while another event is stuck.</summary>
 /// <param name="Tries">the number of failed probes</param>
-/// <param name="NextTry">the earliest time for the next probe</param>
 internal readonly record struct HookProbing(int Tries, DateTimeOffset NextTry)
 {
     /// <summary>Shorter than an event's retry backoff, because all other events are waiting.</summary>
@@ -112,7 +111,6 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// <summary>How long an event that was set aside is retried, while many are set aside.</summary>
     private static readonly TimeSpan ShortRetryPeriod = TimeSpan.FromMinutes(15);
 
-    /// <summary>Caps the retry delay that the receiver requests.</summary>
     private static readonly TimeSpan MaxPause = TimeSpan.FromHours(1);
 
     private static readonly Backoff Pauses = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(10));
@@ -223,7 +221,6 @@ internal sealed class HookPlan(EventLog log, Func<ClusterEvent, bool> matches)
     /// Picks the first event of another object. A receiver may reject all events of one type, and those come in bursts.
     /// So the probes alternate between the next event in order and the newest event of another type.
     /// </summary>
-    /// <param name="tries">the number of probes so far</param>
     private ClusterEvent? ProbeOf(HookProgress progress, int tries)
     {
         var needed = progress.Aside.IsEmpty ? TriesBeforeProbe : 1;

@@ -3,7 +3,6 @@ using Orchestrator.Core.Plugins;
 
 namespace Orchestrator.Manager.Leader.Webhooks;
 
-/// <summary>The dependencies shared by all webhook deliveries.</summary>
 internal sealed record HookContext(StateStore Store, IProposer Proposer, HookSender Sender, TimeProvider Time)
 {
     public Chance Chance { get; init; } = new();
@@ -21,7 +20,6 @@ internal sealed class WebhookWorker(HookContext context) : IAsyncDisposable
 
     private static readonly TimeSpan MaxBatchTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>The retry delay after a failed write.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly HookChannel _channel = new(context);

@@ -9,7 +9,6 @@ namespace Orchestrator.Manager.Api.Plugins.Reviews;
 internal static class ContainerReviews
 {
     /// <param name="oldSpec">for an update: the current host settings</param>
-    /// <returns>the body to send to the engine, and the warnings</returns>
     /// <inheritdoc cref="PluginReviews.RunAsync"/>
     public static async Task<(JsonObject Body, IReadOnlyList<string> Warnings)> RunAsync(
         HttpContext http, ManagerContext manager, string name, JsonObject body, JsonNode? oldSpec = null)

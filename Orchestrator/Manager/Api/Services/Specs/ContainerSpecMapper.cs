@@ -10,7 +10,8 @@ internal static class ContainerSpecMapper
 
     public static ContainerSpec Read(ContainerSpecDto dto)
     {
-        RejectUnsupported(dto);
+        if (dto.Isolation is not (null or "" or DefaultIsolation))
+            throw ApiException.Bad($"ContainerSpec.Isolation: only '{DefaultIsolation}' exists on Linux");
         return new ContainerSpec
         {
             Image = dto.Image ?? "",
@@ -77,12 +78,6 @@ internal static class ContainerSpecMapper
         Secrets = Wire.ListOrNull(spec.Secrets, TaskFileMapper.Reference<SecretReferenceDto>),
         Configs = Wire.ListOrNull(spec.Configs, TaskFileMapper.Reference<ConfigReferenceDto>),
     };
-
-    private static void RejectUnsupported(ContainerSpecDto dto)
-    {
-        if (dto.Isolation is not (null or "" or DefaultIsolation))
-            throw ApiException.Bad($"ContainerSpec.Isolation: only '{DefaultIsolation}' exists on Linux");
-    }
 
     private static HealthCheck Health(HealthcheckDto dto) => new()
     {

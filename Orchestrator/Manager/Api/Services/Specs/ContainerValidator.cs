@@ -80,17 +80,15 @@ internal static class ContainerValidator
             && (name.Length > Limits.HostnameLength || name.Any(c => char.IsWhiteSpace(c) || char.IsControl(c))))
             throw ApiException.Bad($"ContainerSpec.Hostname: '{name}' is not a valid hostname");
         foreach (var line in spec.Hosts)
-            HostsLine(line);
+        {
+            var parts = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            if (parts.Length < 2 || (parts[0] != ContainerSpecDto.HostGateway && !IPAddress.TryParse(parts[0], out _)))
+                throw ApiException.Bad(
+                    $"ContainerSpec.Hosts: '{line}' is not a valid hosts file entry; expected IP NAME");
+        }
         foreach (var server in spec.Dns?.Nameservers ?? [])
             if (!IPAddress.TryParse(server, out _))
                 throw ApiException.Bad($"ContainerSpec.DNSConfig.Nameservers: '{server}' is not a valid IP address");
-    }
-
-    private static void HostsLine(string line)
-    {
-        var parts = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        if (parts.Length < 2 || (parts[0] != ContainerSpecDto.HostGateway && !IPAddress.TryParse(parts[0], out _)))
-            throw ApiException.Bad($"ContainerSpec.Hosts: '{line}' is not a valid hosts file entry; expected IP NAME");
     }
 
     private static void Limit(Ulimit ulimit)

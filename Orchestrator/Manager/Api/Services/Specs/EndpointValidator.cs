@@ -31,11 +31,6 @@ internal static class EndpointValidator
             throw ApiException.Bad($"EndpointSpec.Ports.PublishedPort: must be a port up to {MaxPort} (0 = the system "
                 + $"picks one), not {port.Published}");
         Texts.Plain("EndpointSpec.Ports.Name", port.Name);
-        CheckHostBinding(port);
-    }
-
-    private static void CheckHostBinding(PortConfig port)
-    {
         if (port.PublishedEnd != 0 && (port.Published == 0 || port.PublishedEnd <= port.Published
             || port.PublishedEnd > MaxPort))
             throw ApiException.Bad($"EndpointSpec.Ports: {port.Published}-{port.PublishedEnd} is not a valid port "

@@ -33,7 +33,6 @@ internal static class FileReferenceValidator
             }
     }
 
-    /// <param name="kind">for the message</param>
     private static void Check(string kind, ImmutableArray<FileReference> references)
     {
         var targets = new Dictionary<string, string>(StringComparer.Ordinal);

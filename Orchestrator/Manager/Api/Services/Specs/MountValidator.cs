@@ -39,7 +39,7 @@ internal static class MountValidator
             throw Invalid(mount, "a bind mount takes BindOptions only");
         if (mount.Source.Length == 0)
             throw Invalid(mount, "a bind mount needs a Source, a path on the host");
-        if (!IsAbsolute(mount.Source))
+        if (!mount.Source.StartsWith('/') && !ContainerValidator.HasTemplate(mount.Source))
             throw Invalid(mount, $"the source '{mount.Source}' of a bind mount is not an absolute path");
         if (!Propagations.Contains(mount.Bind?.Propagation ?? ""))
             throw Invalid(mount, $"unknown propagation '{mount.Bind?.Propagation}'");
@@ -65,8 +65,6 @@ internal static class MountValidator
         if (mount.Tmpfs?.SizeBytes < 0)
             throw Invalid(mount, "the size cannot be negative");
     }
-
-    private static bool IsAbsolute(string path) => path.StartsWith('/') || ContainerValidator.HasTemplate(path);
 
     private static ApiException Invalid(Mount mount, string problem) =>
         ApiException.Bad($"ContainerSpec.Mounts: mount {mount.Target}: {problem}");

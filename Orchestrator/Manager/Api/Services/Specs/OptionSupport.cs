@@ -22,7 +22,7 @@ internal static class OptionSupport
         {
             var (ability, isHttp) = (option.RequiredNetworkAbility, GatewayRules.Owns(option.Label));
             var wasActive = stored is not null && OptionRules.Active(stored).Contains(option);
-            // A label that an older version stored without knowing it must not block other changes to the service.
+            // A label that version 0.4 or earlier stored without knowing it must not block other changes.
             if ((ability != AgentAbilities.None || isHttp) && wasActive
                 && option.TextIn(stored!) == option.TextIn(spec))
                 continue;
@@ -31,7 +31,7 @@ internal static class OptionSupport
             var nodes = RouteOptions.All.Contains(option)
                 ? state.Nodes.Values.Where(node => GatewayPorts.PlacementOf(state).Includes(node))
                 : state.Nodes.Values;
-            // An older node that joined later must not block such changes either.
+            // Nor must a node of such a version that joined later.
             if (ability != AgentAbilities.None && !wasActive
                 && nodes.FirstOrDefault(node => Lacks(node, ability)) is { } older)
                 throw ApiException.Unavailable($"{subject} are not available yet: node {older.Description.Hostname} "

@@ -9,15 +9,13 @@ namespace Orchestrator.Manager.Api.Services.Specs;
 /// <summary>Rejects a spec that could never run, before it is stored.</summary>
 internal static class SpecValidator
 {
-    /// <param name="before">
-    /// the stored spec; values that older versions accepted may stay, so that other fields can still be updated
-    /// </param>
-    /// <exception cref="ApiException">the spec is invalid</exception>
+    /// <param name="before">the stored spec; values that older versions accepted must not block updates</param>
     public static void Check(ServiceSpec spec, ServiceSpec? before = null)
     {
         var stored = before is null ? [] : Expressions(before);
         Name(spec.Name);
-        Mode(spec.Mode);
+        AtMost("Mode.Replicated.Replicas", spec.Mode.Replicas);
+        AtMost("Mode.ReplicatedJob.TotalCompletions", spec.Mode.TotalCompletions);
         Texts.Labels("Labels", spec.Labels, before?.Labels);
         Policy("UpdateConfig", spec.Update);
         Policy("RollbackConfig", spec.Rollback);
@@ -56,12 +54,6 @@ internal static class SpecValidator
                 + $"{Limits.NameLength} characters, a letter or digit at both ends");
     }
 
-    private static void Mode(ServiceMode mode)
-    {
-        AtMost("Mode.Replicated.Replicas", mode.Replicas);
-        AtMost("Mode.ReplicatedJob.TotalCompletions", mode.TotalCompletions);
-    }
-
     private static void AtMost(string field, ulong tasks)
     {
         if (tasks > Limits.Replicas)
@@ -91,7 +83,7 @@ internal static class SpecValidator
         foreach (var key in placement.Spread)
         {
             CheckKey(key, key, stored);
-            if (!IsSpreadKey(key))
+            if (!ExpressionParser.IsKey(key.Trim()) || NodeAttribute.Find(key.Trim()) is null)
                 throw ApiException.Bad($"TaskTemplate.Placement.Preferences: cannot spread over '{key}'; use "
                     + "node.labels.NAME, engine.labels.NAME, or another constraint key");
         }
@@ -140,7 +132,4 @@ internal static class SpecValidator
             CheckKey(text, affinity.Topology?.Key ?? "", stored);
         }
     }
-
-    private static bool IsSpreadKey(string key) =>
-        ExpressionParser.IsKey(key.Trim()) && NodeAttribute.Find(key.Trim()) is not null;
 }

@@ -15,12 +15,6 @@ internal static class SpecWarnings
 {
     private static readonly IPNetwork DefaultBridge = IPNetwork.Parse("172.17.0.0/16");
 
-    /// <summary>Classic Swarm settings (environment prefix and label), with advice for the user.</summary>
-    private static readonly (string Entry, string Label, string Instead)[] ClassicSwarmSettings =
-    [
-        ("reschedule:", "com.docker.swarm.reschedule-policies", "tasks of a lost node are always replaced"),
-    ];
-
     /// <param name="state">before the spec is stored</param>
     /// <returns>null if every setting takes effect</returns>
     public static IReadOnlyList<string>? Of(ServiceSpec spec, StateSnapshot state)
@@ -40,9 +34,9 @@ internal static class SpecWarnings
 
     private static void AddOptionWarnings(ServiceSpec spec, List<string> warnings)
     {
-        foreach (var (entry, label, instead) in ClassicSwarmSettings)
-            if (HasSetting(spec, entry, label))
-                warnings.Add($"the classic Swarm setting '{entry}' has no effect; {instead}");
+        if (HasSetting(spec, "reschedule:", "com.docker.swarm.reschedule-policies"))
+            warnings.Add(
+                "the classic Swarm setting 'reschedule:' has no effect; tasks of a lost node are always replaced");
         warnings.AddRange(LabelWarnings.Of(spec));
         if (ServiceOptions.BalanceBySource.Of(spec) && spec.Endpoint?.Mode == EndpointMode.DnsRoundRobin)
             warnings.Add($"{ServiceOptions.BalanceBySource.Label}=source has no effect; with endpoint mode dnsrr the "
@@ -79,8 +73,19 @@ internal static class SpecWarnings
     }
 
     /// <summary>Empty when everything takes effect at once.</summary>
-    public static string Of(NetworkSpec spec, StateSnapshot state) =>
-        string.Join("; ", new[] { Ignored(spec), Delayed(spec, NoEncryption.Of(state)) }.OfType<string>());
+    public static string Of(NetworkSpec spec, StateSnapshot state)
+    {
+        List<string> warnings = [];
+        var ignored = spec.Options.Keys.Where(option => option != NetworkSpec.Encryption).ToList();
+        if (spec.Driver == NetworkSpec.Overlay && ignored.Count > 0)
+            warnings.Add($"option {string.Join(", ", ignored)} is stored but has no effect, because the nodes choose "
+                + "network IDs and MTUs themselves");
+        var nodes = NoEncryption.Of(state);
+        if (spec.IsEncrypted && !nodes.IsEmpty)
+            warnings.Add(
+                $"tasks on this network will wait, because {NoEncryption.Describe(nodes)}: {NoEncryption.Remedy}");
+        return string.Join("; ", warnings);
+    }
 
     private static IEnumerable<string> OfHostAccess(ServiceSpec spec, StateSnapshot state)
     {
@@ -116,21 +121,6 @@ internal static class SpecWarnings
         var range = IPNetwork.Parse(text);
         return range.PrefixLength > 0 && range.Contains(DefaultBridge.BaseAddress);
     }
-
-    private static string? Ignored(NetworkSpec spec)
-    {
-        string[] ignored = spec.Driver == NetworkSpec.Overlay
-            ? [.. spec.Options.Keys.Where(option => option != NetworkSpec.Encryption)]
-            : [];
-        return ignored.Length == 0
-            ? null
-            : $"option {string.Join(", ", ignored)} is stored but has no effect, because the nodes choose network IDs "
-                + "and MTUs themselves";
-    }
-
-    private static string? Delayed(NetworkSpec spec, ImmutableArray<Node> nodes) => spec.IsEncrypted && !nodes.IsEmpty
-        ? $"tasks on this network will wait, because {NoEncryption.Describe(nodes)}: {NoEncryption.Remedy}"
-        : null;
 
     private static bool HasSetting(ServiceSpec spec, string entry, string label) =>
         spec.Labels.ContainsKey(label) || spec.Template.Container.Labels.ContainsKey(label)
