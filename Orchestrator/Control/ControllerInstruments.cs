@@ -10,8 +10,7 @@ internal static class ControllerInstruments
         "swarmnet_controller_decision_seconds", "Time that a controller of the leader takes to decide");
 
     public static readonly Counter<long> Overtaken = Instruments.Count(
-        "swarmnet_controller_overtaken_total",
-        "Decisions that were repeated because of a concurrent change");
+        "swarmnet_controller_overtaken_total", "Decisions that were repeated because of a concurrent change");
 
     private static readonly Counter<long> Restarts = Instruments.Count(
         "swarmnet_task_restarts_total", "Tasks that this leader created to replace failed tasks");

@@ -40,7 +40,6 @@ internal sealed class ControllerQueue(IController controller, Func<double> chanc
     public IReadOnlyList<string> TakeDue(DateTimeOffset now) => _queue.TakeDue(now);
 
     /// <param name="context">carries wall-clock time, like the timestamps in the state</param>
-    /// <param name="key">a due key</param>
     /// <param name="now">monotonic time</param>
     public ImmutableArray<Transaction> Decide(ReconcileContext context, string key, DateTimeOffset now)
     {

@@ -5,7 +5,7 @@ namespace Orchestrator.Client.Convergence;
 /// <summary>API calls for the causes of failures. A refusal does not change the outcome of the command.</summary>
 internal static class FailureClient
 {
-    /// <returns>empty from an older manager</returns>
+    /// <returns>empty from version 0.3 and earlier, which lack the route</returns>
     public static async Task<IReadOnlyList<TaskFailureDto>> ListFailuresAsync(
         this ApiClient api, IEnumerable<string> services, CancellationToken ct)
     {

@@ -2,8 +2,7 @@ using System.Text;
 
 namespace Orchestrator.Client.Convergence;
 
-/// <summary>Shows successive states: redrawn in place on a terminal, otherwise each line once when it
-/// changes.</summary>
+/// <summary>Prints progress. It is redrawn in place on a terminal; elsewhere only changed lines are printed.</summary>
 internal sealed class ProgressPrinter(TextWriter output, LineStyle style, bool redraw)
 {
     private IReadOnlyList<string> _last = [];

@@ -98,6 +98,5 @@ internal sealed class ServiceObserver(Invocation run, ProgressPrinter? printer)
             CreatedAt = task.CreatedAt,
         };
 
-    /// <param name="Former">tasks of earlier specs</param>
     private readonly record struct ReadTasks(IReadOnlyList<TaskDto> Current, IReadOnlyList<TaskDto> Former);
 }

@@ -118,7 +118,7 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
         foreach (var failure in failed[..^1])
             run.Hints.Apply(failure).WriteTo(run.Error);
         var last = failed[^1];
-        if (!IsDeployment || !_last.Any(one => one.Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack))
+        if (!IsDeployment || !_last.Any(item => item.Verdict.Kind is VerdictKind.Paused or VerdictKind.RolledBack))
             return last;
         return new CliException(last.ExitCode, last.Message, last.Where, $"{last.Fix}\n{undo}");
     }
@@ -126,15 +126,19 @@ internal sealed class StackWatcher(Invocation run, string stack, KeyValuePair<st
     private CliException TimedOut(TimeSpan timeout)
     {
         var time = DurationSyntax.Format(timeout.Ticks * TimeSpan.NanosecondsPerTick);
-        var missing = _last.Where(service => !service.IsConverged).ToList();
-        var count = _last.Count == 0 ? "" : $": {_last.Count - missing.Count} of {_last.Count} services converged";
+        var waiting = _last.Where(service => !service.IsConverged).ToList();
+        var count = _last.Count == 0 ? "" : $": {_last.Count - waiting.Count} of {_last.Count} services converged";
+        var details = new List<string>();
+        foreach (var (seen, progress, _) in waiting)
+        {
+            details.Add($"{seen.Name}: {progress.Done} of {progress.Total} tasks");
+            if (ConvergenceWatcher.Reasons(progress) is { } reasons)
+                details.AddRange(reasons.Split('\n').Select(reason => $"  {reason}"));
+        }
+        if (_status?.Message is { } message)
+            details.Add(InertText.Of(message));
         return new CliException(
-            ExitCode.NotConverged, $"stack {stack} has not converged within {time}{count}",
-            string.Join('\n', missing.Select(service =>
-                $"{service.Seen.Name}: {service.Progress.Done} of {service.Progress.Total} tasks"
-                + (ConvergenceWatcher.Reasons(service.Progress) is { } why ? $"\n  {why.Replace("\n", "\n  ",
-                    StringComparison.Ordinal)}" : ""))
-                .Concat(_status?.Message is { } reason ? [InertText.Of(reason)] : [])),
+            ExitCode.NotConverged, $"stack {stack} has not converged within {time}{count}", string.Join('\n', details),
             $"The deployment continues in the background. See: swarmnet stack ps {stack}");
     }
 }

@@ -15,10 +15,8 @@ internal sealed class DockerConfig
     private readonly CliContext _context;
     private readonly JsonObject _content;
 
-    private DockerConfig(CliContext context, string path, JsonObject content)
-    {
+    private DockerConfig(CliContext context, string path, JsonObject content) =>
         (_context, Path, _content) = (context, path, content);
-    }
 
     public string Path { get; }
 

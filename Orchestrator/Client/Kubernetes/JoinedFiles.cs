@@ -5,7 +5,8 @@ using Orchestrator.Client.Stacks.Reading;
 namespace Orchestrator.Client.Kubernetes;
 
 /// <summary>
-/// Reads manifests that were concatenated without a separator or a final newline. Valid YAML is never split.
+/// Reads manifests that were concatenated without a separator or a final newline. The text is first parsed as it is.
+/// Only if that fails is it split where a new object appears to start, and each part is parsed separately.
 /// </summary>
 internal sealed partial class JoinedFiles(string text, ComposeFile file, ProblemList problems)
 {

@@ -10,14 +10,14 @@ public static partial class ManifestReader
     /// <summary>Whether the file holds Kubernetes objects rather than a Compose file. It need not be valid.</summary>
     public static bool IsManifest(byte[] content)
     {
+        if (content.Length > SourceFiles.Largest)
+            return HasMarker(content);
         var text = "";
         try
         {
-            text = JoinedEncodings.Decode(content.Length > SourceFiles.Largest ? [] : content);
-            var documents = JoinedFiles.Read(text, new ComposeFile("", "", ""), new ProblemList());
-            return content.Length > SourceFiles.Largest ? HasMarker(content) : documents.Exists(document =>
-                document is YamlMap map && (map.Find("apiVersion") ?? map.Find("kind")) is not null
-                && map.Find("services") is null);
+            text = JoinedEncodings.Decode(content);
+            return JoinedFiles.Read(text, new ComposeFile("", "", ""), new ProblemList()).OfType<YamlMap>()
+                .Any(map => (map.Find("apiVersion") ?? map.Find("kind")) is not null && map.Find("services") is null);
         }
         catch (Exception e) when (e is ComposeException or FormatException)
         {

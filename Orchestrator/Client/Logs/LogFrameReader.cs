@@ -48,17 +48,12 @@ internal static class LogFrameReader
     /// <returns>false at the end of the stream</returns>
     private static async Task<bool> FillAsync(Stream stream, Memory<byte> buffer, CancellationToken ct)
     {
-        var filled = await ReadAsync(stream, buffer, ct);
-        if (filled > 0 && filled < buffer.Length)
-            throw Truncated();
-        return filled == buffer.Length;
-    }
-
-    private static async Task<int> ReadAsync(Stream stream, Memory<byte> buffer, CancellationToken ct)
-    {
         try
         {
-            return await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, ct);
+            var filled = await stream.ReadAtLeastAsync(buffer, buffer.Length, throwOnEndOfStream: false, ct);
+            if (filled > 0 && filled < buffer.Length)
+                throw Truncated();
+            return filled == buffer.Length;
         }
         catch (Exception e) when (e is IOException or HttpRequestException)
         {

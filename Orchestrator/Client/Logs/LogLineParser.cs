@@ -36,8 +36,8 @@ internal static class LogLineParser
                 others.Add(pair);
         }
         return new ParsedLine(
-            time, ids.GetValueOrDefault("node.id", ""), ids.GetValueOrDefault("service.id", ""), ids.GetValueOrDefault(
-                "task.id", ""))
+            time, ids.GetValueOrDefault("node.id", ""), ids.GetValueOrDefault("service.id", ""),
+            ids.GetValueOrDefault("task.id", ""))
         {
             Details = string.Join(',', others),
             Container = ids.GetValueOrDefault("container.name", ""),

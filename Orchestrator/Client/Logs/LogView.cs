@@ -31,7 +31,6 @@ internal static class LogView
         Flag.NoTrunc(),
     ];
 
-    /// <param name="services">the services that the log belongs to</param>
     public static async Task<int> ShowAsync(
         Invocation run, LogTarget target, LogSelection lines, IReadOnlyList<ServiceDto> services, CancellationToken ct)
     {

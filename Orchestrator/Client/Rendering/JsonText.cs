@@ -8,8 +8,6 @@ namespace Orchestrator.Client.Rendering;
 /// <summary>Writes JSON, compact or indented by four spaces, with minimal escaping.</summary>
 public static class JsonText
 {
-    private const int Indent = 4;
-
     public static string Compact(JsonNode? node) => Write(node, indented: false);
 
     public static string Indented(JsonNode? node) => Write(node, indented: true);
@@ -22,7 +20,7 @@ public static class JsonText
         var options = new JsonWriterOptions
         {
             Indented = indented,
-            IndentSize = Indent,
+            IndentSize = 4,
             NewLine = "\n",
             Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         };

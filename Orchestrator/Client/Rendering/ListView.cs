@@ -45,39 +45,29 @@ public sealed class ListView<T>(IReadOnlyList<Column<T>> columns, IReadOnlyList<
     private void WriteTable(TextWriter output, IReadOnlyList<T> rows, string format)
     {
         var template = FormatOption.Parse(format);
-        var headers = new JsonObject();
-        foreach (var column in columns)
-            headers[column.Field] = column.Header;
+        var headers = ToJson(column => column.Header);
         var table = new TextTable();
         table.Add(FormatOption.Render(template, format, headers, _schema).Split('\t'));
         foreach (var row in rows)
-            table.Add(FormatOption.Render(template, format, ToJson(row), _schema).Split('\t'));
+            table.Add(FormatOption.Render(template, format, ToJson(column => column.Value(row)), _schema).Split('\t'));
         table.WriteListTo(output);
     }
 
     private void WriteLines(TextWriter output, IReadOnlyList<T> rows, string format)
     {
         var template = FormatOption.Parse(format);
+        // A misspelt field is an error in an empty list, too.
         if (rows.Count == 0)
-            FormatOption.Render(
-                template, format, ToEmptyJson(), _schema); // a misspelt field is an error in an empty list, too
+            FormatOption.Render(template, format, ToJson(_ => ""), _schema);
         foreach (var row in rows)
-            output.WriteLine(FormatOption.Render(template, format, ToJson(row), _schema));
+            output.WriteLine(FormatOption.Render(template, format, ToJson(column => column.Value(row)), _schema));
     }
 
-    private JsonObject ToJson(T row)
+    private JsonObject ToJson(Func<Column<T>, string> valueOf)
     {
         var json = new JsonObject();
         foreach (var column in columns)
-            json[column.Field] = column.Value(row);
-        return json;
-    }
-
-    private JsonObject ToEmptyJson()
-    {
-        var json = new JsonObject();
-        foreach (var column in columns)
-            json[column.Field] = "";
+            json[column.Field] = valueOf(column);
         return json;
     }
 }

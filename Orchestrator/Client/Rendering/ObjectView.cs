@@ -2,8 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Orchestrator.Client.Rendering;
 
-/// <summary>Prints whole objects, as <c>inspect</c> does: an indented JSON list, compact JSON, or a template for
-/// each.</summary>
+/// <summary>Prints objects as <c>inspect</c> does: as an indented or compact JSON list, or with a template.</summary>
 public static class ObjectView
 {
     public static void Write(TextWriter output, IReadOnlyList<JsonNode> objects, TemplateSchema schema, string? format)

@@ -17,13 +17,8 @@ internal static class TemplateValues
         _ => JsonText.Compact(value),
     };
 
-    private static string LeafText(JsonValue leaf) => leaf.GetValueKind() switch
-    {
-        JsonValueKind.String => leaf.GetValue<string>(),
-        JsonValueKind.True => "true",
-        JsonValueKind.False => "false",
-        _ => JsonText.Compact(leaf),
-    };
+    private static string LeafText(JsonValue leaf) =>
+        leaf.GetValueKind() == JsonValueKind.String ? leaf.GetValue<string>() : JsonText.Compact(leaf);
 
     public static bool IsTrue(JsonNode? value) => value switch
     {

@@ -38,26 +38,12 @@ public sealed class TextTable
     {
         var widths = new int[_rows.Count == 0 ? 0 : _rows.Max(row => row.Length)];
         foreach (var row in _rows)
-        {
             for (var i = 0; i < row.Length; i++)
                 widths[i] = Math.Max(widths[i], Math.Max(MinColumn, Length(row[i]) + Gap));
-        }
         return widths;
     }
 
     /// <summary>The width in terminal columns: a surrogate pair counts as one, a combining mark as zero.</summary>
-    private static int Length(string text)
-    {
-        var length = 0;
-        foreach (var rune in text.EnumerateRunes())
-            length += ScreenWidth(rune);
-        return length;
-    }
-
-    private static int ScreenWidth(Rune rune) => Rune.GetUnicodeCategory(rune) switch
-    {
-        System.Globalization.UnicodeCategory.NonSpacingMark or System.Globalization.UnicodeCategory.EnclosingMark
-            or System.Globalization.UnicodeCategory.Format => 0,
-        _ => 1,
-    };
+    private static int Length(string text) => text.EnumerateRunes().Count(rune => Rune.GetUnicodeCategory(rune)
+        is not (UnicodeCategory.NonSpacingMark or UnicodeCategory.EnclosingMark or UnicodeCategory.Format));
 }

@@ -27,7 +27,7 @@ internal static class AffinityLabel
     {
         var labels = (spec.Labels ?? new Dictionary<string, string>())
             .Where(label => label.Key != ServiceOptions.Affinities.Label)
-            .ToDictionary(label => label.Key, label => label.Value, StringComparer.Ordinal);
+            .ToDictionary(StringComparer.Ordinal);
         if (affinities is { Count: > 0 })
             labels[ServiceOptions.Affinities.Label] =
                 JsonSerializer.Serialize([.. affinities], TextListJson.Default.StringArray);

@@ -5,9 +5,6 @@ namespace Orchestrator.Client.Specs;
 /// <summary>Flags for the container's process.</summary>
 internal static class ContainerFlags
 {
-    private const string AllCapabilities = "ALL";
-    private const string CapabilityPrefix = "CAP_";
-
     public static IEnumerable<Option> Options() =>
     [
         Flag.Text("--entrypoint", "Replace the image's entrypoint", "command"),
@@ -46,16 +43,15 @@ internal static class ContainerFlags
     }
 
     private static long ParseScore(string text) =>
-        int.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var score)
-            && score is >= -1000 and <= 1000
+        int.TryParse(text, CultureInfo.InvariantCulture, out var score) && score is >= -1000 and <= 1000
             ? score
             : throw new FormatException($"\"{text}\" is not a number from -1000 to 1000");
 
     /// <summary>Adding a capability removes it from the drop list, and vice versa.</summary>
     private static void ApplyCapabilities(Invocation run, ContainerSpecDto container)
     {
-        var added = run.List("--cap-add").Select(Normalize).ToList();
-        var dropped = run.List("--cap-drop").Select(Normalize).ToList();
+        var added = run.List("--cap-add").Select(name => SecurityOptions.NormalizeCapability(name.Trim())).ToList();
+        var dropped = run.List("--cap-drop").Select(name => SecurityOptions.NormalizeCapability(name.Trim())).ToList();
         if (added.Count == 0 && dropped.Count == 0)
             return;
         if (added.Intersect(dropped, StringComparer.Ordinal).FirstOrDefault() is { } both)
@@ -69,13 +65,5 @@ internal static class ContainerFlags
         var merged = (old ?? []).Except(toRemove, StringComparer.Ordinal).Union(more, StringComparer.Ordinal)
             .Order(StringComparer.Ordinal).ToList();
         return merged.Count == 0 ? null : merged;
-    }
-
-    private static string Normalize(string capability)
-    {
-        var upper = capability.Trim().ToUpperInvariant();
-        return upper == AllCapabilities || upper.StartsWith(CapabilityPrefix, StringComparison.Ordinal)
-            ? upper
-            : CapabilityPrefix + upper;
     }
 }

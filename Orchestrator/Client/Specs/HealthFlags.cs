@@ -34,12 +34,9 @@ internal static class HealthFlags
             spec.Container().Healthcheck = new HealthcheckDto { Test = [None] };
             return;
         }
-        if (given.Count > 0)
-            ApplyDetails(run, spec.Health());
-    }
-
-    private static void ApplyDetails(Invocation run, HealthcheckDto health)
-    {
+        if (given.Count == 0)
+            return;
+        var health = spec.Health();
         if (health.Test is [None])
             health.Test = null;
         if (run.Text("--health-cmd") is { } command)

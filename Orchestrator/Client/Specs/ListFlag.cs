@@ -72,13 +72,7 @@ internal sealed record OrderedFlag<T>(string Name, string Description) : ListFla
             return;
         var all = (Get(spec) ?? []).ToList();
         foreach (var value in added)
-        {
-            var at = all.FindIndex(old => Key(old) == Key(value));
-            if (at < 0)
-                all.Add(value);
-            else
-                all[at] = value;
-        }
+            KeyValues.Put(all, value, Key);
         Set(spec, all);
     }
 

@@ -24,8 +24,8 @@ internal static class ListFlags
         new MapFlag("label", "Label of the service, key=value")
         {
             Section = FlagSection.General,
-            Alias = "-l", Removed = "a label by its key", Get = spec => spec.Labels, Set = (spec, map) =>
-                spec.Labels = map,
+            Alias = "-l", Removed = "a label by its key",
+            Get = spec => spec.Labels, Set = (spec, map) => spec.Labels = map,
         },
         new MapFlag("container-label", "Label of the containers, key=value")
         {
@@ -182,8 +182,8 @@ internal static class ListFlags
             "placement-pref", "Spread tasks over the values of a label, spread=node.labels.zone")
         {
             Section = FlagSection.Placement,
-            Value = "pref", Removed = "a placement preference, spread=KEY", Parse = text =>
-                [ResourceSyntax.ParsePreference(text)],
+            Value = "pref", Removed = "a placement preference, spread=KEY",
+            Parse = text => [ResourceSyntax.ParsePreference(text)],
             Key = preference => NormalizeSpread(preference.Spread?.SpreadDescriptor ?? ""),
             Means = (text, preference) =>
                 NormalizeSpread(text) == NormalizeSpread(preference.Spread?.SpreadDescriptor ?? ""),

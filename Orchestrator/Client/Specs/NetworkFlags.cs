@@ -46,11 +46,7 @@ internal static class NetworkFlags
         foreach (var network in added)
         {
             network.Target = await IdOfAsync(run, network.Target!, ct);
-            var at = networks.FindIndex(old => old.Target == network.Target);
-            if (at < 0)
-                networks.Add(network);
-            else
-                networks[at] = network;
+            KeyValues.Put(networks, network, attachment => attachment.Target);
         }
         spec.Task().Networks = networks.Count > 0 ? networks : null;
     }

@@ -9,7 +9,12 @@ internal static class PlacementFlags
 {
     public static IEnumerable<Option> Options() =>
     [
-        .. ResourceOptions().In(FlagSection.Resources),
+        Flag.Text("--limit-cpu", "CPU limit per task, such as 0.5 or 2", "decimal").In(FlagSection.Resources),
+        Flag.Text("--limit-memory", "Memory limit per task, such as 512m or 1.5g", "bytes").In(FlagSection.Resources),
+        Flag.Text("--limit-pids", "Maximum number of processes and threads per task (default 0 = no limit)", "int")
+            .In(FlagSection.Resources),
+        Flag.Text("--reserve-cpu", "CPUs to reserve for each task", "decimal").In(FlagSection.Resources),
+        Flag.Text("--reserve-memory", "Memory to reserve for each task", "bytes").In(FlagSection.Resources),
         Flag.Text("--replicas", "Number of tasks (default 1)", "uint").In(FlagSection.General),
         Flag.Text("--replicas-max-per-node", "Maximum number of tasks per node (default 0 = no limit)", "uint")
             .In(FlagSection.Placement),
@@ -21,27 +26,7 @@ internal static class PlacementFlags
             + "(default vip)").In(FlagSection.Networking),
     ];
 
-    private static IEnumerable<Option> ResourceOptions() =>
-    [
-        Flag.Text("--limit-cpu", "CPU limit per task, such as 0.5 or 2", "decimal"),
-        Flag.Text("--limit-memory", "Memory limit per task, such as 512m or 1.5g", "bytes"),
-        Flag.Text("--limit-pids", "Maximum number of processes and threads per task (default 0 = no limit)", "int"),
-        Flag.Text("--reserve-cpu", "CPUs to reserve for each task", "decimal"),
-        Flag.Text("--reserve-memory", "Memory to reserve for each task", "bytes"),
-    ];
-
     public static void Apply(Invocation run, ServiceSpecDto spec)
-    {
-        ApplyResources(run, spec);
-        if (run.Has("--replicas-max-per-node"))
-            spec.Placement().MaxReplicas = run.Count("--replicas-max-per-node") ?? 0;
-        if (run.Choice("--endpoint-mode", "vip", "dnsrr") is { } mode)
-            spec.Endpoint().Mode = mode;
-        if (run.Has("--log-driver") || run.Has("--log-opt"))
-            spec.Task().LogDriver = LogDriver(run);
-    }
-
-    private static void ApplyResources(Invocation run, ServiceSpecDto spec)
     {
         if (run.Parse("--limit-cpu", SizeSyntax.ParseNanoCpus) is { } cpus)
             spec.Limits().NanoCpus = cpus;
@@ -53,14 +38,12 @@ internal static class PlacementFlags
             spec.Reservations().NanoCpus = reservedCpus;
         if (run.Parse("--reserve-memory", SizeSyntax.ParseBytes) is { } reservedMemory)
             spec.Reservations().MemoryBytes = reservedMemory;
-    }
-
-    private static DriverDto LogDriver(Invocation run)
-    {
-        IReadOnlyDictionary<string, string>? options = null;
-        foreach (var text in run.List("--log-opt"))
-            options = run.Read("--log-opt", text, pair => KeyValues.With(options, pair));
-        return new DriverDto { Name = run.Text("--log-driver"), Options = options };
+        if (run.Has("--replicas-max-per-node"))
+            spec.Placement().MaxReplicas = run.Count("--replicas-max-per-node") ?? 0;
+        if (run.Choice("--endpoint-mode", "vip", "dnsrr") is { } mode)
+            spec.Endpoint().Mode = mode;
+        if (run.Has("--log-driver") || run.Has("--log-opt"))
+            spec.Task().LogDriver = new DriverDto { Name = run.Text("--log-driver"), Options = run.Map("--log-opt") };
     }
 
     public static ServiceModeDto Mode(Invocation run)

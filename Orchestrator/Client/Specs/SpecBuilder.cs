@@ -34,11 +34,11 @@ internal static class SpecBuilder
     ];
 
     private static IEnumerable<Option> CommonOptions() =>
-        [
-            .. ContainerFlags.Options().In(FlagSection.Container), .. HealthFlags.Options().In(FlagSection.Health),
-            .. PolicyFlags.Options(), .. PlacementFlags.Options(), .. ImageFlags.Options().In(FlagSection.Image),
-            .. OptionFlags.Options(),
-        ];
+    [
+        .. ContainerFlags.Options().In(FlagSection.Container), .. HealthFlags.Options().In(FlagSection.Health),
+        .. PolicyFlags.Options(), .. PlacementFlags.Options(), .. ImageFlags.Options().In(FlagSection.Image),
+        .. OptionFlags.Options(),
+    ];
 
     /// <summary>The first argument is the image, the others replace its command.</summary>
     public static async Task<ServiceSpecDto> CreateAsync(Invocation run, CancellationToken ct)
@@ -62,10 +62,10 @@ internal static class SpecBuilder
             flag.ApplyCreate(run, spec);
         PolicyFlags.Apply(run, spec);
         NetworkFlags.ApplyCreate(run, spec);
+        var files = run.List("--env-file");
         if (run.Has("--env-file") || run.Has("--env"))
             container.Env = run.Read(
-                "--env-file", string.Join(' ', run.List("--env-file")), _ =>
-                    environment.Collect(run.List("--env-file"), run.List("--env")));
+                "--env-file", string.Join(' ', files), _ => environment.Collect(files, run.List("--env")));
         return spec;
     }
 
@@ -73,16 +73,10 @@ internal static class SpecBuilder
     public static async Task UpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
         await PodFlags.UpdateAsync(run, spec, ct);
+        // The flags edit the main container, so the one that --container selects takes its position meanwhile.
         var member = PodFlags.Selected(run, spec);
         if (member is not null)
             PodFlags.Swap(spec, member);
-        await ApplyUpdateAsync(run, spec, ct);
-        if (member is not null)
-            PodFlags.Swap(spec, member);
-    }
-
-    private static async Task ApplyUpdateAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
-    {
         var container = spec.Container();
         container.Image = run.Text("--image") ?? container.Image;
         if (run.Text("--args") is { } args)
@@ -96,6 +90,8 @@ internal static class SpecBuilder
         PolicyFlags.Apply(run, spec);
         await NetworkFlags.UpdateAsync(run, spec, ct);
         await FileFlags.UpdateAsync(run, spec, ct);
+        if (member is not null)
+            PodFlags.Swap(spec, member);
     }
 
     private static EnvironmentSyntax Environment(Invocation run) =>

@@ -8,6 +8,8 @@ internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string a
     public const string Known = "no-new-privileges, seccomp=default|unconfined|FILE, apparmor=default|unconfined|NAME, "
         + "label=disable or label=user|role|type|level:VALUE";
 
+    public const string AllCapabilities = "ALL";
+
     private const string NoNewPrivileges = "no-new-privileges";
 
     private readonly PrivilegesDto _privileges = privileges ?? new PrivilegesDto();
@@ -20,6 +22,12 @@ internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string a
 
     /// <summary>Docker's API has no field for it, so it is a service option. Empty for none.</summary>
     public string AppArmorProfile { get; private set; } = appArmorProfile;
+
+    public static string NormalizeCapability(string name)
+    {
+        var upper = name.ToUpperInvariant();
+        return upper == AllCapabilities || upper.StartsWith("CAP_", StringComparison.Ordinal) ? upper : $"CAP_{upper}";
+    }
 
     /// <returns>the path in <c>seccomp=FILE</c>; null for any other option</returns>
     public static string? ProfilePath(string option) => Split(option) is ["seccomp", var value]
@@ -78,10 +86,8 @@ internal sealed class SecurityOptions(PrivilegesDto? privileges = null, string a
         return before != (Privileges, AppArmorProfile);
     }
 
-    /// <summary>Older files separate name and value with a colon.</summary>
-    private static string[] Split(string option) => option.IndexOfAny(['=', ':']) is >= 0 and var at
-        ? [option[..at], option[(at + 1)..]]
-        : [option];
+    /// <summary>Docker also accepts a colon between name and value.</summary>
+    private static string[] Split(string option) => option.Split(['=', ':'], 2);
 
     private static SeccompDto? Custom(string path, string? text)
     {

@@ -21,7 +21,6 @@ public static class StackPlanner
     }
 
     /// <summary>Merges the files into one equivalent file, with include and extends resolved.</summary>
-    /// <param name="variablesStay">skip interpolation</param>
     /// <exception cref="ComposeException">as <see cref="Plan(ComposeInput)"/></exception>
     public static string Merge(ComposeInput input, bool variablesStay)
     {

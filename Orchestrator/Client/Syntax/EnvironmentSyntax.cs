@@ -1,7 +1,6 @@
 namespace Orchestrator.Client.Syntax;
 
-/// <summary>--env and --env-file. A name without a value takes the value of the caller's environment, if it has
-/// one.</summary>
+/// <summary>--env and --env-file. A name without a value takes its value from the caller's environment.</summary>
 public sealed class EnvironmentSyntax(Func<string, string?> variable, Func<string, byte[]> readFile)
 {
     /// <summary>Files first, then single settings; the last one of a name wins.</summary>

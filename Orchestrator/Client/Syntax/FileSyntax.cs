@@ -6,8 +6,7 @@ namespace Orchestrator.Client.Syntax;
 public static class FileSyntax
 {
     /// <summary><c>db_password</c>, or <c>source=db_password,target=password,uid=0,gid=0,mode=0440,follow=false</c>.
-    /// <c>source=db_password,env=PASSWORD</c> is a variable.
-    /// </summary>
+    /// <c>source=db_password,env=PASSWORD</c> is a variable.</summary>
     /// <exception cref="FormatException">the text is invalid</exception>
     public static T Parse<T>(string text) where T : class, INamedFile, new()
     {
@@ -15,8 +14,14 @@ public static class FileSyntax
         var target = new FileTargetDto { Uid = "0", Gid = "0", Mode = MountSyntax.ParseMode("mode", "0444") };
         var file = new T { File = target, Follow = true };
         if (text.Contains('=', StringComparison.Ordinal))
-            foreach (var (key, value) in Checked(CsvFields.ParsePairs(text)))
+        {
+            var pairs = CsvFields.ParsePairs(text);
+            var fileKey = pairs.FirstOrDefault(pair => pair.Key is "target" or "uid" or "gid" or "mode").Key;
+            if (fileKey is not null && pairs.Any(pair => pair.Key == "env"))
+                throw new FormatException($"{fileKey} applies to a file, and cannot be combined with env");
+            foreach (var (key, value) in pairs)
                 Apply(file, target, key, value);
+        }
         else
             file.Name = text;
         if (string.IsNullOrEmpty(file.Name))
@@ -24,13 +29,6 @@ public static class FileSyntax
         target.Name ??= file.Name;
         return file;
     }
-
-    private static IReadOnlyList<KeyValuePair<string, string?>> Checked(
-        IReadOnlyList<KeyValuePair<string, string?>> pairs) =>
-        pairs.Any(pair => pair.Key == "env")
-        && pairs.FirstOrDefault(pair => pair.Key is "target" or "uid" or "gid" or "mode").Key is { } key
-            ? throw new FormatException($"{key} applies to a file, and cannot be combined with env")
-            : pairs;
 
     private static void Apply(INamedFile file, FileTargetDto target, string key, string? value)
     {

@@ -7,11 +7,10 @@ namespace Orchestrator.Client.Syntax;
 public static class FilterSyntax
 {
     /// <summary>null for no filters.</summary>
-    public static string? ToJson(IReadOnlyList<KeyValuePair<string, string>> filters) =>
-        filters.Count == 0 ? null : Write(filters);
-
-    private static string Write(IReadOnlyList<KeyValuePair<string, string>> filters)
+    public static string? ToJson(IReadOnlyList<KeyValuePair<string, string>> filters)
     {
+        if (filters.Count == 0)
+            return null;
         using var buffer = new MemoryStream();
         using (var writer = new Utf8JsonWriter(buffer))
         {

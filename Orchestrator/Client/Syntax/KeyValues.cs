@@ -28,20 +28,17 @@ public static class KeyValues
     }
 
     /// <summary>The text before the first <c>=</c>.</summary>
-    public static string KeyOf(string text)
-    {
-        var at = text.IndexOf('=', StringComparison.Ordinal);
-        return at < 0 ? text : text[..at];
-    }
+    public static string KeyOf(string text) => text.Split('=', 2)[0];
 
-    /// <summary>Appends <paramref name="text"/>, or replaces the entry with the same key.</summary>
-    public static void Put(List<string> texts, string text)
+    public static void Put(List<string> texts, string text) => Put(texts, text, KeyOf);
+
+    /// <summary>Appends the item, or replaces the one with the same key.</summary>
+    public static void Put<T>(List<T> items, T item, Func<T, string?> keyOf)
     {
-        var key = KeyOf(text);
-        var at = texts.FindIndex(old => KeyOf(old) == key);
-        if (at < 0)
-            texts.Add(text);
+        var index = items.FindIndex(old => keyOf(old) == keyOf(item));
+        if (index < 0)
+            items.Add(item);
         else
-            texts[at] = text;
+            items[index] = item;
     }
 }

@@ -8,6 +8,13 @@ public static class MountSyntax
 {
     private const string Scratch = "scratch";
 
+    private static readonly string[] Keys =
+    [
+        "type", "source", "target", "readonly", "consistency", "bind-propagation", "bind-nonrecursive",
+        "bind-recursive", "bind-create-src", "volume-nocopy", "volume-label", "volume-driver", "volume-opt",
+        "volume-subpath", "tmpfs-size", "tmpfs-mode", "scratch-medium", "scratch-size",
+    ];
+
     public static MountDto Parse(string text)
     {
         var mount = new MountDto { Type = "volume" };
@@ -20,7 +27,7 @@ public static class MountSyntax
                     SizeSyntax.ParseBytes(CsvFields.Required(key, value)).ToString(CultureInfo.InvariantCulture);
             else
                 Apply(mount, key, value);
-        RejectIf(scratch.Count > 0 && mount.Type != Scratch, "scratch-*", mount.Type!);
+        RejectIf(scratch.Count > 0 && mount.Type != Scratch, "scratch-*", mount);
         Check(mount);
         return mount.Type == Scratch ? AsScratch(mount, scratch) : mount;
     }
@@ -42,106 +49,66 @@ public static class MountSyntax
         switch (key)
         {
             case "type":
-                mount.Type = CsvFields.Required(key, value).ToLowerInvariant();
+                mount.Type = Value().ToLowerInvariant();
                 return;
             case "source" or "src":
                 mount.Source = value;
                 return;
             case "target" or "dst" or "destination":
-                mount.Target = CsvFields.Required(key, value);
+                mount.Target = Value();
                 return;
             case "readonly" or "ro":
                 mount.ReadOnly = CsvFields.ParseBool(key, value);
                 return;
             case "consistency":
-                mount.Consistency = CsvFields.Required(key, value).ToLowerInvariant();
+                mount.Consistency = Value().ToLowerInvariant();
                 return;
-            default:
-                ApplyTyped(mount, key, value);
-                return;
-        }
-    }
-
-    private static void ApplyTyped(MountDto mount, string key, string? value)
-    {
-        if (key.StartsWith("bind-", StringComparison.Ordinal))
-            ApplyBind(mount.BindOptions ??= new BindOptionsDto(), key, value);
-        else if (key.StartsWith("volume-", StringComparison.Ordinal))
-            ApplyVolume(mount.VolumeOptions ??= new VolumeOptionsDto(), key, value);
-        else if (key.StartsWith("tmpfs-", StringComparison.Ordinal))
-            ApplyTmpfs(mount.TmpfsOptions ??= new TmpfsOptionsDto(), key, value);
-        else
-            throw Unknown(key);
-    }
-
-    private static void ApplyBind(BindOptionsDto options, string key, string? value)
-    {
-        switch (key)
-        {
             case "bind-propagation":
-                options.Propagation = OneOf(
-                    key, CsvFields.Required(key, value), "rprivate", "private", "rshared", "shared", "rslave", "slave");
+                Bind().Propagation = OneOf(key, Value(), "rprivate", "private", "rshared", "shared", "rslave", "slave");
                 return;
             case "bind-nonrecursive":
-                options.NonRecursive = CsvFields.ParseBool(key, value);
+                Bind().NonRecursive = CsvFields.ParseBool(key, value);
                 return;
             case "bind-create-src":
-                options.CreateMountpoint = CsvFields.ParseBool(key, value);
+                Bind().CreateMountpoint = CsvFields.ParseBool(key, value);
                 return;
             case "bind-recursive":
-                ApplyRecursion(options, OneOf(key, value ?? "", "enabled", "disabled", "writable", "readonly"));
+                var recursion = OneOf(key, value ?? "", "enabled", "disabled", "writable", "readonly");
+                Bind().NonRecursive = recursion == "disabled";
+                Bind().ReadOnlyNonRecursive = recursion == "writable";
+                Bind().ReadOnlyForceRecursive = recursion == "readonly";
                 return;
-            default:
-                throw Unknown(key);
-        }
-    }
-
-    private static void ApplyRecursion(BindOptionsDto options, string value)
-    {
-        options.NonRecursive = value == "disabled";
-        options.ReadOnlyNonRecursive = value == "writable";
-        options.ReadOnlyForceRecursive = value == "readonly";
-    }
-
-    private static void ApplyVolume(VolumeOptionsDto options, string key, string? value)
-    {
-        switch (key)
-        {
             case "volume-nocopy":
-                options.NoCopy = CsvFields.ParseBool(key, value);
+                Volume().NoCopy = CsvFields.ParseBool(key, value);
                 return;
             case "volume-label":
-                options.Labels = KeyValues.With(options.Labels, CsvFields.Required(key, value));
+                Volume().Labels = KeyValues.With(Volume().Labels, Value());
                 return;
             case "volume-driver":
-                (options.DriverConfig ??= new DriverDto()).Name = CsvFields.Required(key, value);
+                Driver().Name = Value();
                 return;
             case "volume-opt":
-                options.DriverConfig ??= new DriverDto();
-                options.DriverConfig.Options =
-                    KeyValues.With(options.DriverConfig.Options, CsvFields.Required(key, value));
+                Driver().Options = KeyValues.With(Driver().Options, Value());
                 return;
             case "volume-subpath":
-                options.Subpath = CsvFields.Required(key, value);
+                Volume().Subpath = Value();
                 return;
-            default:
-                throw Unknown(key);
-        }
-    }
-
-    private static void ApplyTmpfs(TmpfsOptionsDto options, string key, string? value)
-    {
-        switch (key)
-        {
             case "tmpfs-size":
-                options.SizeBytes = SizeSyntax.ParseBytes(CsvFields.Required(key, value));
+                Tmpfs().SizeBytes = SizeSyntax.ParseBytes(Value());
                 return;
             case "tmpfs-mode":
-                options.Mode = ParseMode(key, CsvFields.Required(key, value));
+                Tmpfs().Mode = ParseMode(key, Value());
                 return;
             default:
-                throw Unknown(key);
+                var hint = Suggestions.DidYouMean(key, Keys) ?? $"valid keys are {string.Join(", ", Keys)}";
+                throw new FormatException($"unknown key \"{key}\": {hint}");
         }
+
+        string Value() => CsvFields.Required(key, value);
+        BindOptionsDto Bind() => mount.BindOptions ??= new BindOptionsDto();
+        VolumeOptionsDto Volume() => mount.VolumeOptions ??= new VolumeOptionsDto();
+        DriverDto Driver() => Volume().DriverConfig ??= new DriverDto();
+        TmpfsOptionsDto Tmpfs() => mount.TmpfsOptions ??= new TmpfsOptionsDto();
     }
 
     /// <summary>Octal digits; the leading 0 is optional.</summary>
@@ -164,38 +131,21 @@ public static class MountSyntax
             throw new FormatException("a bind mount needs source=/path/on/the/host");
         if (mount.Type == "tmpfs" && !string.IsNullOrEmpty(mount.Source))
             throw new FormatException("a tmpfs mount cannot have a source");
-        RejectIf(mount.BindOptions is not null && mount.Type != "bind", "bind-*", mount.Type!);
-        RejectIf(
-            mount is { VolumeOptions: not null, Type: not ("volume" or "cluster" or Scratch) }, "volume-*",
-            mount.Type!);
-        RejectIf(mount.TmpfsOptions is not null && mount.Type != "tmpfs", "tmpfs-*", mount.Type!);
+        RejectIf(mount.BindOptions is not null && mount.Type != "bind", "bind-*", mount);
+        RejectIf(mount is { VolumeOptions: not null, Type: not ("volume" or "cluster" or Scratch) }, "volume-*", mount);
+        RejectIf(mount.TmpfsOptions is not null && mount.Type != "tmpfs", "tmpfs-*", mount);
         if (mount.BindOptions is { ReadOnlyForceRecursive: true } or { ReadOnlyNonRecursive: true } && !mount.ReadOnly)
             throw new FormatException("bind-recursive=readonly and bind-recursive=writable also require readonly");
     }
 
-    private static void RejectIf(bool mixed, string options, string type)
+    private static void RejectIf(bool isMisplaced, string options, MountDto mount)
     {
-        if (mixed)
-            throw new FormatException(
-                string.Create(CultureInfo.InvariantCulture, $"{options} options cannot be used with type={type}"));
+        if (isMisplaced)
+            throw new FormatException($"{options} options cannot be used with type={mount.Type}");
     }
 
     internal static string OneOf(string key, string value, params string[] allowed) =>
         allowed.Contains(value, StringComparer.Ordinal)
             ? value
             : throw new FormatException($"{key}={value}: use one of {string.Join(", ", allowed)}");
-
-    private static FormatException Unknown(string key)
-    {
-        string[] keys =
-        [
-            "type", "source", "target", "readonly", "consistency", "bind-propagation", "bind-nonrecursive",
-            "bind-recursive",
-            "bind-create-src", "volume-nocopy", "volume-label", "volume-driver", "volume-opt", "volume-subpath",
-            "tmpfs-size",
-            "tmpfs-mode", "scratch-medium", "scratch-size",
-        ];
-        var hint = Suggestions.DidYouMean(key, keys) ?? $"valid keys are {string.Join(", ", keys)}";
-        return new FormatException($"unknown key \"{key}\": {hint}");
-    }
 }

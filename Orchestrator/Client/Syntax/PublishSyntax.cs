@@ -27,8 +27,13 @@ public static class PublishSyntax
             case "target":
                 port.TargetPort = ParsePort(CsvFields.Required(key, value));
                 return;
+            case "published" when CsvFields.Required(key, value) == "0":
+                return;
             case "published":
-                SetPublished(port, CsvFields.Required(key, value));
+                // With a range, each task gets one of its ports.
+                var range = ParseRange(CsvFields.Required(key, value));
+                port.PublishedPort = range.First;
+                port.PublishedPortEnd = range.Count > 1 ? range.Last : null;
                 return;
             case "host_ip":
                 port.HostIp = System.Net.IPAddress.TryParse(CsvFields.Required(key, value), out var address)
@@ -51,16 +56,6 @@ public static class PublishSyntax
         }
     }
 
-    /// <summary>With a range, each task gets one of its ports.</summary>
-    private static void SetPublished(PortConfigDto port, string value)
-    {
-        if (value == "0")
-            return;
-        var range = ParseRange(value);
-        port.PublishedPort = range.First;
-        port.PublishedPortEnd = range.Count > 1 ? range.Last : null;
-    }
-
     private static List<PortConfigDto> ParseShort(string text)
     {
         var slash = text.IndexOf('/', StringComparison.Ordinal);
@@ -70,15 +65,10 @@ public static class PublishSyntax
             throw new FormatException("a host IP address requires mode=host and cannot be used with the routing "
                 + "mesh: write it like published=8080,target=80,mode=host,host_ip=192.168.1.10");
         var target = ParseRange(parts[^1]);
-        return parts.Length == 1 ? Expand(target, null, protocol) : Expand(target, ParseRange(parts[0]), protocol);
-    }
-
-    private static List<PortConfigDto> Expand(PortRange target, PortRange? published, string protocol)
-    {
+        PortRange? published = parts.Length == 1 ? null : ParseRange(parts[0]);
         if (published is { } outside && target.Count > 1 && outside.Count != target.Count)
             throw new FormatException($"{outside.Count} published ports do not match {target.Count} target ports");
-        var count = published?.Count ?? target.Count;
-        return Enumerable.Range(0, count)
+        return Enumerable.Range(0, published?.Count ?? target.Count)
             .Select(i => new PortConfigDto
             {
                 Protocol = protocol,

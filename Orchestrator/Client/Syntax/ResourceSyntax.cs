@@ -8,8 +8,7 @@ public static class ResourceSyntax
     private static readonly string[] UlimitNames =
     [
         "core", "cpu", "data", "fsize", "locks", "memlock", "msgqueue", "nice", "nofile", "nproc", "rss", "rtprio",
-        "rttime",
-        "sigpending", "stack",
+        "rttime", "sigpending", "stack",
     ];
 
     private static readonly string[] ConstraintOperators = ["==", "!=", ">", "<", " in", " notin", "exists"];
@@ -21,7 +20,8 @@ public static class ResourceSyntax
         if (name.Length == text.Length)
             throw new FormatException($"\"{text}\" has no limit: write it like nofile=1024:2048");
         if (!UlimitNames.Contains(name, StringComparer.Ordinal))
-            throw new FormatException($"unknown limit \"{name}\": {Hint(name)}");
+            throw new FormatException($"unknown limit \"{name}\": "
+                + (Suggestions.DidYouMean(name, UlimitNames) ?? $"valid limits are {string.Join(", ", UlimitNames)}"));
         var numbers = text[(name.Length + 1)..].Split(':');
         if (numbers.Length > 2)
             throw new FormatException($"\"{text}\" has too many parts: write it like nofile=1024:2048");
@@ -31,9 +31,6 @@ public static class ResourceSyntax
             ? new UlimitDto { Name = name, Soft = soft, Hard = hard }
             : throw new FormatException($"the soft limit {soft} is above the hard limit {hard}");
     }
-
-    private static string Hint(string name) =>
-        Suggestions.DidYouMean(name, UlimitNames) ?? $"valid limits are {string.Join(", ", UlimitNames)}";
 
     private static long ParseLimit(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var limit) && limit >= -1

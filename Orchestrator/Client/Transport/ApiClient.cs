@@ -59,15 +59,8 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
         {
             using var response = Http.Send(request, token);
             var body = response.IsSuccessStatusCode ? ReadBody(response, token) : throw ErrorOf(response, token);
-            try
-            {
-                return (JsonNode.Parse(body.Span) ?? throw new JsonException("null"),
-                    response.Headers.TryGetValues(header, out var values) ? string.Join(',', values) : null);
-            }
-            catch (JsonException e)
-            {
-                throw ParseError(e);
-            }
+            var value = response.Headers.TryGetValues(header, out var values) ? string.Join(',', values) : null;
+            return (Parse(body), value);
         }
     }
 
@@ -76,27 +69,19 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
     {
         var response = SendAsync(new HttpRequestMessage(HttpMethod.Get, Url(path)), ct);
         var type = contract();
-        var body = await response;
-        try
-        {
-            return new(JsonNode.Parse(body.Span) ?? throw new JsonException("null"), type);
-        }
-        catch (JsonException e)
-        {
-            throw ParseError(e);
-        }
+        return new(Parse(await response), type);
     }
 
     public async Task PostAsync(string path, ApiBody? body, CancellationToken ct) =>
-        await SendPostAsync(path, body, ct);
+        await SendAsync(Post(path, body), ct);
 
     public async Task<T> PostAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct) =>
-        Read(await SendPostAsync(path, body, ct), type);
+        Read(await SendAsync(Post(path, body), ct), type);
 
     /// <returns>null if the response has no body</returns>
     public async Task<T?> PostOptionalAsync<T>(string path, ApiBody? body, JsonTypeInfo<T> type, CancellationToken ct)
         where T : class =>
-        await SendPostAsync(path, body, ct) is { IsEmpty: false } response ? Read(response, type) : null;
+        await SendAsync(Post(path, body), ct) is { IsEmpty: false } response ? Read(response, type) : null;
 
     public async Task DeleteAsync(string path, CancellationToken ct) =>
         await SendAsync(new HttpRequestMessage(HttpMethod.Delete, Url(path)), ct);
@@ -160,9 +145,6 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
 
     private Uri Url(string path) =>
         new($"http://{address.Authority}{(address.Namespace is { } name ? $"/ns/{name}" : "")}{path}");
-
-    private Task<ReadOnlyMemory<byte>> SendPostAsync(string path, ApiBody? body, CancellationToken ct) =>
-        SendAsync(Post(path, body), ct);
 
     private HttpRequestMessage Post(string path, ApiBody? body)
     {
@@ -241,6 +223,18 @@ public sealed class ApiClient(ApiAddress address, TimeProvider clock) : IDisposa
                 Array.Resize(ref buffer, buffer.Length * 2);
         }
         return buffer.AsMemory(0, length);
+    }
+
+    private JsonNode Parse(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            return JsonNode.Parse(body.Span) ?? throw new JsonException("null");
+        }
+        catch (JsonException e)
+        {
+            throw ParseError(e);
+        }
     }
 
     private T Read<T>(ReadOnlyMemory<byte> body, JsonTypeInfo<T> type)

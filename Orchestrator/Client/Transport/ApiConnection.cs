@@ -99,11 +99,14 @@ internal static class ApiConnection
         return trust;
     }
 
-    private static CryptographicException Untrusted(X509Chain? chain, SslPolicyErrors errors) => new(
-        errors == SslPolicyErrors.RemoteCertificateNameMismatch ? "the certificate is not that of a swarmnet manager"
-        : chain?.ChainStatus is [{ Status: X509ChainStatusFlags.NotTimeValid }, ..]
-            ? "the manager's certificate has expired or is not yet valid: check the clocks"
-            : "the manager's certificate is signed by an unknown CA");
+    private static CryptographicException Untrusted(X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (errors == SslPolicyErrors.RemoteCertificateNameMismatch)
+            return new("the certificate is not that of a swarmnet manager");
+        return chain?.ChainStatus is [{ Status: X509ChainStatusFlags.NotTimeValid }, ..]
+            ? new("the manager's certificate has expired or is not yet valid: check the clocks")
+            : new("the manager's certificate is signed by an unknown CA");
+    }
 
     private static SocketsHttpHandler NewHandler() => new()
     {
@@ -154,7 +157,6 @@ internal static class ApiConnection
         }
     }
 
-    /// <param name="error">the exception from sending the request</param>
     public static CliException Explain(ApiAddress address, Exception error)
     {
         if (address.Transport is not null && error is not TimeoutException)

@@ -30,7 +30,7 @@ internal static class ApiErrors
         };
     }
 
-    /// <summary>Has no status, so that no command mistakes it for a missing object.</summary>
+    /// <summary>For version 0.2 and earlier. Has no status, so that it is not mistaken for a missing object.</summary>
     public static CliException NoNamespaces(ApiAddress address) => new(
         ExitCode.Failed,
         $"the daemon is too old for namespaces or for this command (namespace: {address.Namespace})",
@@ -56,17 +56,15 @@ internal static class ApiErrors
             or ErrorCodes.QuotaExceeded => ExitCode.Conflict,
         ErrorCodes.PredefinedNetwork or ErrorCodes.AdmissionRefused => ExitCode.Failed,
         ErrorCodes.NoLeader => ExitCode.Unreachable,
-        _ => ExitCodeOf(status),
-    };
-
-    private static int ExitCodeOf(HttpStatusCode status) => status switch
-    {
-        HttpStatusCode.NotFound => ExitCode.NotFound,
-        HttpStatusCode.Conflict or HttpStatusCode.PreconditionFailed => ExitCode.Conflict,
-        HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.ServiceUnavailable =>
-            ExitCode.Unreachable,
-        HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout => ExitCode.NotConverged,
-        _ => ExitCode.Failed,
+        _ => status switch
+        {
+            HttpStatusCode.NotFound => ExitCode.NotFound,
+            HttpStatusCode.Conflict or HttpStatusCode.PreconditionFailed => ExitCode.Conflict,
+            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.ServiceUnavailable =>
+                ExitCode.Unreachable,
+            HttpStatusCode.GatewayTimeout or HttpStatusCode.RequestTimeout => ExitCode.NotConverged,
+            _ => ExitCode.Failed,
+        },
     };
 
     private static string? RemoteHintOf(string code, TlsTarget? target) => target?.CredentialHint is null ? null

@@ -46,7 +46,8 @@ internal sealed class FailoverHandler(TlsTarget target, HttpMessageHandler inner
             ManagerFailure? failure;
             try
             {
-                response = await (isRead && !isLast ? WatchAsync(request, host, token, ct) : FetchAsync(request, ct));
+                var isWatched = isRead && !isLast;
+                response = await (isWatched ? WatchAsync(request, host, token, ct) : FetchAsync(request, ct));
                 failure = await ManagerFailure.OfAsync(host, response, ct);
             }
             catch (Exception e) when (ManagerFailure.IsOfTransport(e) && !ct.IsCancellationRequested)

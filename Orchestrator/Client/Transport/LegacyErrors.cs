@@ -8,6 +8,7 @@ namespace Orchestrator.Client.Transport;
 /// </summary>
 internal static class LegacyErrors
 {
+    /// <summary>Version 0.2 and earlier send no <see cref="ErrorDto.Code"/>.</summary>
     public static string CodeOf(int status, string message)
     {
         return status switch

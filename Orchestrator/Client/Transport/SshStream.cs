@@ -166,6 +166,7 @@ internal sealed class SshStream : Stream
             throw new IOException($"ssh exited with code {code}\n{_errors.ToString().Trim()}" + code switch
             {
                 CommandNotFound => "\nssh must be installed here, and swarmnet on the remote user's PATH.",
+                // Version 0.2 and earlier have no dial-stdio command.
                 ExitCode.Usage => "\nThe remote swarmnet may be too old for ssh:// addresses.",
                 _ => "",
             });

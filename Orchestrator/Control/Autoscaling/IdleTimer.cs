@@ -52,7 +52,7 @@ public sealed class IdleTimer
             && idle >= ActivationOptions.Idle.Of(service.Spec) && idle >= 2 * usage.Period;
         if (!isIdle && state.ReplicasOf(service) > 0)
             return ZeroDemand.None;
-        // An older proxy would reject the requests for a service without tasks, instead of queueing them.
+        // A proxy of version 0.2 or earlier would not queue the requests for a service without tasks.
         return HasOlderProxy(state) ? ZeroDemand.Wanted : ZeroDemand.Idle;
     }
 

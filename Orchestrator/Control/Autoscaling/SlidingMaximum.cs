@@ -1,7 +1,6 @@
 namespace Orchestrator.Control.Autoscaling;
 
-/// <summary>The largest value within a window of time. It keeps only values that can still become the largest.
-/// </summary>
+/// <summary>The maximum over a sliding time window. It keeps only values that can still become the maximum.</summary>
 internal sealed class SlidingMaximum(TimeSpan window)
 {
     /// <summary>Oldest and largest first.</summary>

@@ -7,8 +7,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Delays a backup that would stop a database's primary until its standbys are backed up. Pure.</summary>
 internal static class BackupOrder
 {
-    /// <summary>Runs that were queued later than this do not count, or a frequent schedule would starve the primary.
-    /// </summary>
+    /// <summary>Runs queued later than this do not count, or a frequent schedule would starve the primary.</summary>
     private static readonly TimeSpan SameRound = TimeSpan.FromSeconds(30);
 
     /// <param name="group">queued runs that start together</param>

@@ -1,7 +1,8 @@
 namespace Orchestrator.Control.Backups;
 
 /// <summary>
-/// The IDs that tag the snapshots of this cluster and its originals. Each cluster restore (a fork) adds one. Pure.
+/// The IDs that tag the snapshots of this cluster and of the clusters that it was restored from, its originals. Each
+/// cluster restore (a fork) adds one. Pure.
 /// </summary>
 internal sealed class BackupOwners(Cluster cluster)
 {

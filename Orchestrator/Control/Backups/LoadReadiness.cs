@@ -12,7 +12,7 @@ internal sealed class LoadReadiness(StateSnapshot state, BackupRun run, Volume c
 
     /// <summary>
     /// The node has seen the task listen, see <see cref="Assignment.MustListen"/>. These delays are for the images
-    /// without ports, and for older nodes.
+    /// without ports, and for nodes of version 0.4 and earlier.
     /// </summary>
     private static readonly TimeSpan DelayWithCheck = TimeSpan.FromSeconds(5);
 

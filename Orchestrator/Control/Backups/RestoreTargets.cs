@@ -8,7 +8,7 @@ namespace Orchestrator.Control.Backups;
 /// <summary>Selects the node for a restored volume. Siblings are the other volumes of the same tasks. Pure.</summary>
 internal sealed class RestoreTargets(StateSnapshot state, string ns, string volume)
 {
-    /// <summary>Each trial runs the scheduler's filters on a changed state.</summary>
+    /// <summary>Each candidate runs the scheduler's filters on a changed state.</summary>
     private const int MaxTrials = 50;
 
     private readonly VolumeSiblings _siblings = new(state, ns);

@@ -8,6 +8,10 @@ namespace Orchestrator.Control.Backups;
 /// The changes that take a run (a backup or restore) and its group to the next phase. A copy is a volume's data on one
 /// node. A hold reserves a copy for the run, and changes in the same transaction as the phase. A lineage identifies
 /// the data, and changes when the volume starts over. Pure; one instance for each decision.
+/// <para>Every run begins with Queued and Preparing. The phases after that are:</para>
+/// <para>Backup: Precopying and Stopping if it stops the tasks, then Saving and Pruning.</para>
+/// <para>Restore of files: Restoring into a new copy, then Stopping, which ends with the switch to that copy.</para>
+/// <para>Restore of a dump: Importing. Into a new copy, Stopping, optionally Restoring, and Starting precede it.</para>
 /// </summary>
 internal sealed class RunTransitions(StateSnapshot state, BackupRun run, DateTimeOffset now)
 {

@@ -208,7 +208,7 @@ internal sealed class StepPlan(StateSnapshot state, BackupRun run)
         if (run.NodeId is not { } id || state.Node(id) is not { Description: var node }
             || node.Abilities.HasFlag(AgentAbilities.DataSafety))
             return request with { Forget = [.. expired.Take(MaxForgotten).Select(item => item.Id)] };
-        // An older agent only runs restic's own retention, which knows no sets, lineages or minimum age.
+        // Version 0.3 only runs restic's own retention, which knows no sets, lineages or minimum age.
         if (expired.Any())
             Result = Result with { Warning = $"old snapshots are kept until node {node.Hostname} is upgraded" };
         return request;

@@ -66,8 +66,10 @@ internal sealed record PemBundle(ImmutableArray<PemCertificate> Certificates, Im
                         + "or ECDSA on P-256, P-384 or P-521");
             }
         }
-        return blocks < text.AsSpan().Count("-----BEGIN ") ? Invalid("has a truncated or damaged PEM block")
-            : certificates.Count + keys.Count == 0 ? Invalid("contains neither a PEM certificate nor a private key")
+        if (blocks < text.AsSpan().Count("-----BEGIN "))
+            return Invalid("has a truncated or damaged PEM block");
+        return certificates.Count + keys.Count == 0
+            ? Invalid("contains neither a PEM certificate nor a private key")
             : new PemBundle([.. certificates], [.. keys]);
     }
 
@@ -154,11 +156,11 @@ internal sealed record PemCertificate
         };
     }
 
-    /// <param name="rest">the issuers, in order</param>
-    public IssuedCertificate ToIssued(CertificateSource source, IEnumerable<PemCertificate> rest, string key) => new()
+    /// <param name="chain">the issuers, in order</param>
+    public IssuedCertificate ToIssued(CertificateSource source, IEnumerable<PemCertificate> chain, string key) => new()
     {
         Source = source,
-        Chain = string.Concat(rest.Prepend(this).Select(item => item.Pem + "\n")),
+        Chain = string.Concat(chain.Prepend(this).Select(item => item.Pem + "\n")),
         PrivateKey = key,
         Issuer = IssuerName,
         Serial = Serial,

@@ -17,10 +17,7 @@ internal static class ServedCertificates
         var served = ImmutableArray.CreateBuilder<ServedCertificate>();
         foreach (var host in CertificateSources.HostsOf(service.Spec))
             if (rows.GetValueOrDefault(host) is { Current: { } current } row && row.Namespace == service.Namespace)
-                served.Add(new ServedCertificate
-                {
-                    Host = host, Chain = current.Chain, PrivateKey = current.PrivateKey,
-                });
+                served.Add(new() { Host = host, Chain = current.Chain, PrivateKey = current.PrivateKey });
         return served.ToImmutable();
     }
 

@@ -97,9 +97,8 @@ internal static class AuthServers
             .ToLookup(link => link.Server.Service));
 
     private static IEnumerable<Service> UsersIn(StateSnapshot state) => RouteClaims
-        .Owners(state, RouteClaims.OnForwardAuth).UnionBy(RouteClaims.Owners(state, RouteClaims.OnEarlierRules), IdOf);
-
-    private static ServiceId IdOf(Service service) => service.Id;
+        .Owners(state, RouteClaims.OnForwardAuth)
+        .UnionBy(RouteClaims.Owners(state, RouteClaims.OnEarlierRules), service => service.Id);
 
     /// <summary>The addresses that <see cref="ServedSpecs"/> may retain. Tasks must not affect the cache.</summary>
     private static IEnumerable<AuthAddress> EarlierAddressesOf(StateSnapshot state, Service user) =>

@@ -20,14 +20,10 @@ internal static class DomainSecrets
     };
 
     /// <returns>why an htpasswd file that the old spec did not name cannot be used, or null</returns>
-    public static string? BasicAuthProblem(StateSnapshot state, ServiceSpec spec, ServiceSpec? old = null)
-    {
-        foreach (var name in GatewayOptions.PasswordFilesOf(spec.Labels))
-            if (!GatewayOptions.PasswordFilesOf(old?.Labels ?? StringMap.Empty).Contains(name)
-                && FileProblem(state, spec, name) is { } problem)
-                return problem;
-        return null;
-    }
+    public static string? BasicAuthProblem(StateSnapshot state, ServiceSpec spec, ServiceSpec? old = null) =>
+        GatewayOptions.PasswordFilesOf(spec.Labels)
+            .Where(name => !GatewayOptions.PasswordFilesOf(old?.Labels ?? StringMap.Empty).Contains(name))
+            .Select(name => FileProblem(state, spec, name)).FirstOrDefault(problem => problem is not null);
 
     private static string? FileProblem(StateSnapshot state, ServiceSpec spec, string name)
     {

@@ -61,7 +61,7 @@ internal static class HttpServices
         }
     }
 
-    /// <returns>empty if a version that did not know the labels has stored an invalid one</returns>
+    /// <returns>empty if version 0.3 or earlier, which lacks these options, has stored an invalid label</returns>
     private static ImmutableArray<RouteScope> ScopesOf(StateSnapshot state, Service service)
     {
         var spec = service.Spec;
@@ -83,7 +83,7 @@ internal static class HttpServices
         RedirectsToHttps = GatewayOptions.HttpsRedirect.Of(spec),
         StripsPrefix = GatewayOptions.StripPrefix.Of(spec),
         ResponseHeaders = GatewayOptions.Headers.Of(spec),
-        // An invalid restriction, stored by a version that did not know the label, denies all requests.
+        // An invalid restriction, which version 0.2 or earlier stored without validation, denies all requests.
         BasicAuth = GatewayOptions.BasicAuth.IsSet(spec)
             ? SecretText(state, service.Namespace, GatewayOptions.BasicAuth.Of(spec)) ?? ""
             : null,

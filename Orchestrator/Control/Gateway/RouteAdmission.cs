@@ -28,7 +28,7 @@ internal static class RouteAdmission
         return RouteIndex.IsAffected(old, wanted, gateway) ? CheckRoutes(state, wanted) : null;
     }
 
-    /// <summary>Checks a stored service: older versions stored these labels without knowing them.</summary>
+    /// <summary>Checks a stored service: version 0.2 and earlier stored these labels without validation.</summary>
     /// <returns>why the service would be refused today, or null</returns>
     public static string? StoredProblem(StateSnapshot state, Service service) =>
         GatewayRules.InvalidLabels(service.Spec.Labels).FirstOrDefault() ?? GatewayRules.Problem(service.Spec)

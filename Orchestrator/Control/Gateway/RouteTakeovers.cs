@@ -20,7 +20,10 @@ internal static class RouteTakeovers
         return Revisions.Next(state, service, next, UpdateState.Updating, Revisions.InProgress, now);
     }
 
-    /// <summary>Keeps each route that a deployment has moved with the service that serves it.</summary>
+    /// <summary>
+    /// Keeps each route that a deployment has moved with the service that serves it. The new owner gets it as a pending
+    /// route, and the serving one as a former route, together with its earlier options.
+    /// </summary>
     /// <param name="before">the view of the stack's namespace</param>
     /// <param name="after">the same with the deployment's changes</param>
     /// <param name="requested">the names of the services that the deployment describes</param>

@@ -29,7 +29,7 @@ internal static class TargetPorts
         return isUpdating && revision == service.TemplateRevision ? PortDetection.Required : PortDetection.Reported;
     }
 
-    /// <summary>A task whose port is remembered does not wait for the detection.</summary>
+    /// <summary>A task whose port is cached does not wait for the detection.</summary>
     public static PortDetection DetectionOf(StateSnapshot state, ServiceTask task) =>
         state.Service(task.ServiceId) is { } service && Remembered(state, service, task.Revision) > 0
             ? PortDetection.Observed

@@ -182,7 +182,7 @@ internal static class ImageCatalog
             || (labels.Count > PushedImage.CollectAbove && CopiesOn(node).Count() > PushedImage.CollectAbove));
     }
 
-    /// <returns>null if the node can serve image requests</returns>
+    /// <returns>null if the node can serve image requests, which version 0.2 and earlier cannot</returns>
     public static string? SkipReason(Node node) => node switch
     {
         { IsDown: true } => "the node is down",
@@ -193,7 +193,7 @@ internal static class ImageCatalog
         _ => null,
     };
 
-    /// <summary>An older node would let a push reuse another namespace's layers. It gets a copy when needed.</summary>
+    /// <summary>Version 0.3 would let a push reuse another namespace's layers. It gets a copy when needed.</summary>
     /// <returns>null if a client may push the image to the node</returns>
     public static string? PushSkipReason(Node node, ImageName image) =>
         PrivateImages.OwnerOf(image.Text) is null ? SkipReason(node) : PeerSkipReason(node);

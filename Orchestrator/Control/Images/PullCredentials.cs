@@ -28,7 +28,7 @@ internal static class PullCredentials
             .FirstOrDefault(found => found is not null)?.ToHeader() ?? stored;
     }
 
-    /// <summary>While an older manager may lead, a service also stores the credentials of its pull secret.</summary>
+    /// <summary>While version 0.3 may lead, a service also stores the credentials of its pull secret.</summary>
     public static Service WithCopy(StateSnapshot state, Service service)
     {
         if (IsCopy(service.RegistryAuth))

@@ -125,7 +125,6 @@ internal static class JobRuns
         })],
     };
 
-    /// <summary>Starts the scheduled run if one is due.</summary>
     private static JobStatus StartIfDue(TaskPlan plan, Service service, JobSchedule schedule, JobStatus job)
     {
         if (schedule.NextAfter(plan.Now) is { } next)

@@ -9,7 +9,7 @@ internal sealed class AddressSpace
     private readonly AddressBlock _subnet;
     private readonly (UInt128 First, UInt128 Last)[] _ranges;
 
-    /// <summary>The size of the ring, including withheld addresses.</summary>
+    /// <summary>The size of the ring, including excluded addresses.</summary>
     private readonly UInt128 _length;
 
     /// <summary>Addresses within the ranges that are never assigned.</summary>
@@ -63,7 +63,7 @@ internal sealed class AddressSpace
 
     public string TextOf(UInt128 address) => _subnet.TextOf(address);
 
-    /// <summary>The first address at or after this one that is not withheld.</summary>
+    /// <summary>The first address at or after this one that is not excluded.</summary>
     private UInt128 SkipWithheld(UInt128 address)
     {
         for (var tries = _withheld.Count; tries > 0 && _withheld.Contains(address); tries--)

@@ -25,7 +25,7 @@ internal sealed class FreeSubnets
     public static ImmutableArray<string> PoolsOf(ClusterSpec spec) =>
         spec.AddressPools.IsEmpty ? Defaults.AddressPools : spec.AddressPools;
 
-    /// <summary>The node's IPv4 routes and addresses. Nodes of older releases report no routes.</summary>
+    /// <summary>The node's IPv4 routes and addresses. Version 0.2 and earlier report no routes.</summary>
     public static IEnumerable<AddressBlock> RoutesOf(Node node)
     {
         var networking = node.Description.Networking;

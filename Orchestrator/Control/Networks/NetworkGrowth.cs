@@ -28,10 +28,14 @@ public static class NetworkGrowth
     }
 
     /// <summary>Advice for a network that has no address left.</summary>
-    public static string RemedyFor(StateSnapshot state, SwarmNetwork network) =>
-        !IsAutomatic(network) ? "use a network with a larger --subnet, or one without --subnet, which grows"
-        : !IsSupported(state) ? "upgrade swarmnet on every node, so that the network can grow"
-        : "remove unused networks (swarmnet network prune): the network grows while the address pools have space";
+    public static string RemedyFor(StateSnapshot state, SwarmNetwork network)
+    {
+        if (!IsAutomatic(network))
+            return "use a network with a larger --subnet, or one without --subnet, which grows";
+        return IsSupported(state)
+            ? "remove unused networks (swarmnet network prune): the network grows while the address pools have space"
+            : "upgrade swarmnet on every node, so that the network can grow";
+    }
 
     /// <summary>The number of IPv4 addresses that services, tasks and containers have on the network.</summary>
     public static int UsedOn(StateSnapshot state, SwarmNetwork network)
@@ -40,7 +44,7 @@ public static class NetworkGrowth
         return state.Claims.StartingWith(prefix).Count(claim => claim.Key.AsSpan(prefix.Length).Contains('.'));
     }
 
-    /// <summary>The node carries networks, but would send traffic for an extra subnet out of the cluster.</summary>
+    /// <summary>Version 0.2 would send the traffic for an extra subnet out of the cluster.</summary>
     public static bool IsTooOld(Node node) => node.Description is { Networking.SupportsExtraSubnets: false };
 
     private static bool IsAutomatic(SwarmNetwork network) =>

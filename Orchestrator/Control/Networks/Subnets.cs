@@ -84,15 +84,17 @@ public static class Subnets
                 + "choose a subnet outside the pools with --subnet";
             return false;
         }
-        network = numbered with { Subnet = pool.Subnet.ToString(), Gateway = pool.Subnet.TextOf(pool.Gateway) };
         var pool6 = requested.Find(pool => pool.Subnet.IsIpv6) ?? FreeSubnet6(state, cluster, numbered.Number);
         if (pool6 is null)
         {
-            network = null;
             problem = "could not find an available, non-overlapping IPv6 subnet: choose one with --subnet";
             return false;
         }
-        network = network with { Subnet6 = pool6.Subnet.ToString(), Gateway6 = pool6.Subnet.TextOf(pool6.Gateway) };
+        network = numbered with
+        {
+            Subnet = pool.Subnet.ToString(), Gateway = pool.Subnet.TextOf(pool.Gateway),
+            Subnet6 = pool6.Subnet.ToString(), Gateway6 = pool6.Subnet.TextOf(pool6.Gateway),
+        };
         return true;
     }
 
@@ -130,7 +132,6 @@ public static class Subnets
         _ => $"auxiliary address {pool.Reserved.First().Value}",
     };
 
-    /// <param name="what">the setting's name, for the error message</param>
     private static string? ProblemOfBlock(string what, string text, out AddressBlock block)
     {
         if (!AddressBlock.TryParse(text, out block, out var hasHostBits))
@@ -166,13 +167,12 @@ public static class Subnets
     private static string? ProblemOfGateway(AddressPool pool, AddressBlock subnet, out UInt128 gateway)
     {
         gateway = subnet.First + 1;
-        if (pool.Gateway.Length > 0)
-        {
-            if (ProblemOfAddress(pool.Gateway, subnet, out gateway) is { } problem)
-                return $"invalid gateway {pool.Gateway}: {problem}";
-            if (gateway == subnet.First || gateway == subnet.Last)
-                return $"invalid gateway {pool.Gateway}: the first and last addresses of {subnet} are reserved";
-        }
+        if (pool.Gateway.Length == 0)
+            return null;
+        if (ProblemOfAddress(pool.Gateway, subnet, out gateway) is { } problem)
+            return $"invalid gateway {pool.Gateway}: {problem}";
+        if (gateway == subnet.First || gateway == subnet.Last)
+            return $"invalid gateway {pool.Gateway}: the first and last addresses of {subnet} are reserved";
         return null;
     }
 

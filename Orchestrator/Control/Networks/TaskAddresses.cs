@@ -69,12 +69,9 @@ public sealed class TaskAddresses
     /// <summary>The address of the newest task, including finished tasks that are still stored.</summary>
     private NetworkAddress? NewestOn(NetworkId network)
     {
-        var services = new HashSet<ServiceId>();
-        foreach (var (_, owner) in _state.Claims.StartingWith(Claim.OnNetwork(network)))
-            if (_state.Tasks.TryGetValue(owner, out var task))
-                services.Add(task.ServiceId);
-            else
-                services.Add(new ServiceId(owner));
+        var services = _state.Claims.StartingWith(Claim.OnNetwork(network))
+            .Select(claim => _state.Tasks.GetValueOrDefault(claim.Value)?.ServiceId ?? new ServiceId(claim.Value))
+            .Distinct();
         var newest = services.SelectMany(service => _state.TasksOf(service).Values)
             .Where(task => OnNetwork(task) is not null)
             .MaxBy(task => (task.Meta.CreatedAt, AddressBlock.ParseAddress(OnNetwork(task)!.Address)));
@@ -83,8 +80,6 @@ public sealed class TaskAddresses
         NetworkAddress? OnNetwork(ServiceTask task) => task.Addresses.FirstOrDefault(ip => ip.Network == network);
     }
 
-    /// <param name="First">IPv4</param>
-    /// <param name="Second">IPv6</param>
     private sealed record Cursors(RingCursor First, RingCursor? Second, int ExtraSubnets)
     {
         public long Run { get; set; }

@@ -20,7 +20,7 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
 
     public long? Number => Text is { } text ? ParseNumber(text) : null;
 
-    public bool? Flag => Text is { } text ? ParseFlag(text) : null;
+    public bool? Flag => Text is { } text ? PlainScalars.ParseBool(text) : null;
 
     public bool IsOn => Flag == true;
 
@@ -60,13 +60,6 @@ internal sealed class Field(YamlValue? value, ComposePlace place, string owner, 
         ['0', 'o', _, ..] => ParseOctal(text[2..]),
         ['0', _, ..] => ParseOctal(text),
         _ => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null,
-    };
-
-    public static bool? ParseFlag(string text) => text.ToLowerInvariant() switch
-    {
-        "true" or "yes" or "on" => true,
-        "false" or "no" or "off" => false,
-        _ => null,
     };
 
     /// <summary>Wraps a substring of this value, so that its problems are reported at this field.</summary>

@@ -51,8 +51,8 @@ internal static class SchemaCheck
                 map.Error($"the field {key} is required");
     }
 
-    private static bool IsDefault(Field field, FieldRule rule) => field.Text is { } text
-        && (text == rule.Default || (Field.ParseFlag(text) is { } flag && flag == Field.ParseFlag(rule.Default)));
+    private static bool IsDefault(Field field, FieldRule rule) =>
+        field.Text == rule.Default || (field.Flag is { } flag && flag == PlainScalars.ParseBool(rule.Default));
 
     private static void CheckValue(Field field, string type)
     {

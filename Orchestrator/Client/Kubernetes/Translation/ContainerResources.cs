@@ -57,5 +57,5 @@ internal static class ContainerResources
         return (least, most);
     }
 
-    private static long AtLeast(long value, long least) => value == 0 ? 0 : Math.Max(value, least);
+    private static long AtLeast(long value, long min) => value == 0 ? 0 : Math.Max(value, min);
 }

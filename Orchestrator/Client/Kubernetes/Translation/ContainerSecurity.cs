@@ -49,10 +49,8 @@ internal static class ContainerSecurity
         }
     }
 
-    private static string[]? Capabilities(Field names) => names.Texts is [_, ..] texts
-        ? [.. texts.Select(text => text.ToUpperInvariant())
-            .Select(name => name == "ALL" || name.StartsWith("CAP_", StringComparison.Ordinal) ? name : $"CAP_{name}")]
-        : null;
+    private static string[]? Capabilities(Field names) =>
+        names.Texts is [_, ..] texts ? [.. texts.Select(SecurityOptions.NormalizeCapability)] : null;
 
     private static SeccompDto? Seccomp(Field profile)
     {

@@ -64,7 +64,7 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
         spec.Configs = references.Configs.Count > 0 ? references.Configs : null;
         options.Set(ServiceOptions.Pull, Pull(container), container);
         ContainerSecurity.Apply(container["securityContext"], workload.Pod["securityContext"], spec, options);
-        Ports(container);
+        AddHostPorts(container);
         if (role != ContainerRole.Init)
         {
             ContainerProbes.Apply(container, role, options);
@@ -89,7 +89,7 @@ internal sealed class ContainerTranslation(Workload workload, ObjectSet set, Key
         };
     }
 
-    private void Ports(Field container)
+    private void AddHostPorts(Field container)
     {
         foreach (var port in container["ports"].Items)
         {

@@ -46,8 +46,7 @@ internal static class IngressAnnotations
             var name = key.Replace(Nginx, "nginx/", StringComparison.Ordinal);
             if (key.StartsWith(LabelNames.Prefix, StringComparison.Ordinal))
                 options.Set(key, annotation.Text ?? "", annotation);
-            else if (!TranslateBasics(name, annotation, options)
-                     && !TranslateLogin(name, annotation, annotations, options, files)
+            else if (!TranslateLogin(name, annotation, annotations, options, files)
                      && !TranslateTraffic(name, annotation, annotations, options))
                 ReportUnsupported(key, annotation);
         }
@@ -73,26 +72,6 @@ internal static class IngressAnnotations
         else
             annotation.Warn("has no effect: the gateway's options are the annotations swarmnet.domain.* and "
                 + "swarmnet.http.*");
-    }
-
-    /// <inheritdoc cref="TranslateLogin"/>
-    private static bool TranslateBasics(string name, Field annotation, OptionSet options)
-    {
-        var text = annotation.Text ?? "";
-        switch (name)
-        {
-            case "nginx/whitelist-source-range" or "nginx/allowlist-source-range":
-                options.Set(GatewayOptions.AllowedClients, text, annotation);
-                return true;
-            case "nginx/ssl-redirect":
-                options.Set(GatewayOptions.HttpsRedirect, annotation.Flag == false ? "false" : null, annotation);
-                return true;
-            case "nginx/proxy-read-timeout":
-                options.Set(HttpOptions.Timeout, $"{text.TrimEnd('s')}s", annotation);
-                return true;
-            default:
-                return false;
-        }
     }
 
     /// <returns>false if the annotation or its value is not supported</returns>
@@ -133,6 +112,15 @@ internal static class IngressAnnotations
         var text = annotation.Text ?? "";
         switch (name)
         {
+            case "nginx/whitelist-source-range" or "nginx/allowlist-source-range":
+                options.Set(GatewayOptions.AllowedClients, text, annotation);
+                return true;
+            case "nginx/ssl-redirect":
+                options.Set(GatewayOptions.HttpsRedirect, annotation.Flag == false ? "false" : null, annotation);
+                return true;
+            case "nginx/proxy-read-timeout":
+                options.Set(HttpOptions.Timeout, $"{text.TrimEnd('s')}s", annotation);
+                return true;
             case "nginx/backend-protocol":
                 if (text.ToUpperInvariant() is "HTTPS" or "GRPCS")
                     options.Set(RouteOptions.BackendTls, "true", annotation);

@@ -9,18 +9,18 @@ internal static class ObjectNames
     private const int MaxFileLength = 64;
     private const int HashLength = 8;
 
-    public static bool IsValid(string name, int maxLength, string symbols) => Conforms(name, maxLength, symbols)
-        && !name.Any(char.IsAsciiLetterUpper);
+    public static bool IsValid(string name, int maxLength, string symbols) =>
+        StackNaming.IsName(name, maxLength, symbols) && !name.Any(char.IsAsciiLetterUpper);
 
     public static string OfService(string name) =>
-        Conforms(name, MaxServiceLength, "-_") ? name : Hashed(name, name, MaxServiceLength);
+        StackNaming.IsName(name, MaxServiceLength, "-_") ? name : Hashed(name, name, MaxServiceLength);
 
     /// <summary>The name of the secret or config for one key.</summary>
     /// <param name="isAmbiguous">another key of the object differs only in case; names are case-insensitive</param>
     public static string OfFile(string owner, string key, bool isAmbiguous = false)
     {
         var name = $"{owner}.{key}";
-        return !isAmbiguous && !owner.Contains('.') && Conforms(name, MaxFileLength, "-_.")
+        return !isAmbiguous && !owner.Contains('.') && StackNaming.IsName(name, MaxFileLength, "-_.")
             ? name
             : Hashed(name, $"{owner}/{key}", MaxFileLength);
     }
@@ -28,10 +28,6 @@ internal static class ObjectNames
     /// <summary>A prefix of a host name.</summary>
     public static string OfHost(string name, int maxLength) =>
         name[..Math.Min(name.Length, maxLength)].Replace('.', '-').TrimEnd('-');
-
-    private static bool Conforms(string name, int maxLength, string symbols) => name.Length > 0
-        && name.Length <= maxLength && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
-        && name.All(c => char.IsAsciiLetterOrDigit(c) || symbols.Contains(c));
 
     private static string Hashed(string name, string identity, int maxLength) =>
         string.Concat(name.Take(maxLength - HashLength - 1)

@@ -75,14 +75,9 @@ internal static class PodAutoscalers
     /// <returns>null for a metric that cannot be used, which is reported</returns>
     private static string? TargetOf(Field metric, Workload workload)
     {
-        var source = metric["type"].Text switch
-        {
-            "Resource" => "resource",
-            "External" => "external",
-            _ => null,
-        };
-        if (source is null)
+        if (metric["type"].Text is not ("Resource" or "External"))
             return null;
+        var source = metric["type"].Text == "Resource" ? "resource" : "external";
         if (metric[source] is { Exists: true } field)
             return source == "resource" ? OfResource(field, workload) : OfExternal(field, workload);
         metric.Error($"the field {source} is required");

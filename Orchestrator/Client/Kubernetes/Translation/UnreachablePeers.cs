@@ -76,7 +76,7 @@ internal static partial class UnreachablePeers
         var lines = text.Split('\n').Where(line => !line.TrimStart().StartsWith('#'));
         foreach (var host in lines.SelectMany(line => ServiceHost().Matches(line)))
         {
-            var other = host.Groups["space"].Value;
+            var other = host.Groups["ns"].Value;
             if (host.Value == "kubernetes.default.svc")
                 field.Warn($"calls to {host.Value} fail: there is no Kubernetes API");
             else if (other != ns && host.Value != $"{ClusterDomain.DnsServer}.svc")
@@ -84,6 +84,6 @@ internal static partial class UnreachablePeers
         }
     }
 
-    [GeneratedRegex(@"(?<![\w-])[a-z0-9-]{1,63}\.(?<space>[a-z0-9-]{1,63})\.svc(?=\.cluster\.local|[^\w.-]|$)")]
+    [GeneratedRegex(@"(?<![\w-])[a-z0-9-]{1,63}\.(?<ns>[a-z0-9-]{1,63})\.svc(?=\.cluster\.local|[^\w.-]|$)")]
     private static partial Regex ServiceHost();
 }

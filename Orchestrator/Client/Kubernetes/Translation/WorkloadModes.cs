@@ -14,7 +14,7 @@ internal static class WorkloadModes
         if (workload.IsJob)
             ApplyJob(workload);
         else
-            Service(workload, set);
+            ApplyService(workload, set);
         if (workload.SharedClaims.FirstOrDefault() is not { } claim)
             return;
         var isShared = workload.Replicas > 1 || PodAutoscalers.Of(workload, set)?["maxReplicas"].Number > 1;
@@ -29,7 +29,7 @@ internal static class WorkloadModes
         VolumeClaims.CheckSinglePod(workload, set);
     }
 
-    private static void Service(Workload workload, ObjectSet set)
+    private static void ApplyService(Workload workload, ObjectSet set)
     {
         var (kind, spec) = (workload.Source.Kind, workload.Spec);
         if (workload.Pod["restartPolicy"].Text is not (null or "Always"))

@@ -6,12 +6,10 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>Parses octal file modes.</summary>
 internal static class FileBits
 {
-    /// <summary>0444</summary>
-    public const uint ReadableByAll = 0x124;
+    public const uint ReadableByAll = 0b100_100_100;
 
     private const string Key = "mode";
     private const string Octal = "0o";
-    private const uint MaxMode = 0xFFF;
 
     /// <summary>Reads the key <c>mode</c>; null if it is absent or invalid.</summary>
     public static uint? Of(Section section)
@@ -29,17 +27,9 @@ internal static class FileBits
     public static uint Parse(string text)
     {
         var digits = text.StartsWith(Octal, StringComparison.Ordinal) ? text[Octal.Length..] : text;
-        uint bits = 0;
-        foreach (var digit in digits)
-        {
-            if (digit is < '0' or > '7')
-                throw InvalidMode();
-            bits = (bits * 8) + (uint)(digit - '0');
-            if (bits > MaxMode)
-                throw InvalidMode();
-        }
-        return digits.Length > 0 ? bits : throw InvalidMode();
+        var significant = digits.TrimStart('0');
+        if (digits.Length == 0 || significant.Length > 4 || !significant.All(digit => digit is >= '0' and <= '7'))
+            throw new FormatException("expected an octal file mode, such as 0440");
+        return Convert.ToUInt32(digits, 8);
     }
-
-    private static FormatException InvalidMode() => new("expected an octal file mode, such as 0440");
 }

@@ -50,7 +50,8 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         var other => TypeError(key, other, "a string"),
     };
 
-    public bool? Flag(string key) => Read(key, ParseFlag);
+    public bool? Flag(string key) =>
+        Read(key, text => PlainScalars.ParseBool(text) ?? throw new FormatException("expected true or false"));
 
     public long? Whole(string key, long least = 0) => Read(key, text => ParseInteger(text, least));
 
@@ -124,8 +125,7 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         }
     }
 
-    /// <summary>As <see cref="Pairs"/>, in order; null when there are none. A name without a value has an empty one.
-    /// </summary>
+    /// <summary><see cref="Pairs"/>, sorted; null if there are none. A name without a value gets "".</summary>
     public IReadOnlyDictionary<string, string>? Map(string key)
     {
         var texts = Pairs(key).ToImmutableSortedDictionary(
@@ -212,13 +212,6 @@ internal sealed class Section(YamlMap map, string path, ProblemList problems)
         problems.Error(value.Place, $"{At(key)}: expected {expected}, but found {Shown.Kind(value)}");
         return null;
     }
-
-    private static bool ParseFlag(string text) => text.ToLowerInvariant() switch
-    {
-        "true" or "yes" or "on" => true,
-        "false" or "no" or "off" => false,
-        _ => throw new FormatException("expected true or false"),
-    };
 
     private static long ParseInteger(string text, long least) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)

@@ -13,10 +13,6 @@ internal sealed class ServiceConnections
     /// <summary>Node-local networks, which have no service discovery.</summary>
     private static readonly string[] NodeLocal = ["host", "bridge", "none"];
 
-    private ServiceConnections()
-    {
-    }
-
     public IReadOnlyList<NetworkAttachmentDto>? Attachments { get; private init; }
 
     public IReadOnlyList<PortConfigDto>? Ports { get; private init; }
@@ -36,15 +32,14 @@ internal sealed class ServiceConnections
                 : $"has no effect with network_mode: {Shown.Short(mode)}");
         if (NodeLocal.Contains(mode))
             return new ServiceConnections { Attachments = [new NetworkAttachmentDto { Target = mode }] };
-        if (stack.Services.ProblemOf(mode[ServicePrefix.Length..]) is { } problem)
+        var other = mode[ServicePrefix.Length..];
+        if (stack.Services.ProblemOf(other) is { } problem)
+        {
             service.Error(Mode, problem);
-        else
-            return new ServiceConnections
-            {
-                Labels = [KeyValuePair.Create(
-                    ServiceOptions.NetworkFrom.Label, stack.Marks.HostNameOf(mode[ServicePrefix.Length..]))],
-            };
-        return new ServiceConnections();
+            return new ServiceConnections();
+        }
+        var label = KeyValuePair.Create(ServiceOptions.NetworkFrom.Label, stack.Marks.HostNameOf(other));
+        return new ServiceConnections { Labels = [label] };
     }
 
     /// <summary>The keys of the service's networks.</summary>

@@ -7,12 +7,13 @@ namespace Orchestrator.Client.Stacks.Planning;
 /// <summary>Builds the container spec of a Compose service.</summary>
 internal static class ServiceContainer
 {
-    private const string AllCapabilities = "ALL";
     private const string Latest = "latest";
 
     public static ContainerSpecDto Of(string key, Section service, Stack stack)
     {
-        var (added, dropped) = Capabilities(service);
+        // As in Docker, a capability that is both added and dropped is added.
+        var added = Capabilities(service, "cap_add");
+        var dropped = Capabilities(service, "cap_drop").Except(added).ToImmutableArray();
         return new ContainerSpecDto
         {
             Image = Image(key, service, stack),
@@ -36,8 +37,8 @@ internal static class ServiceContainer
             Hosts = Hosts(service),
             DnsConfig = Dns(service),
             Sysctls = service.Map("sysctls"),
-            CapabilityAdd = added,
-            CapabilityDrop = dropped,
+            CapabilityAdd = added.IsEmpty ? null : added,
+            CapabilityDrop = dropped.IsEmpty ? null : dropped,
             Ulimits = Ulimits(service),
             OomScoreAdj = service.Whole("oom_score_adj", least: -1000) ?? 0,
         };
@@ -151,22 +152,11 @@ internal static class ServiceContainer
         return dns == new DnsConfigDto() ? null : dns;
     }
 
-    /// <summary>As in Docker, a capability that is both added and dropped is added.</summary>
-    private static (IReadOnlyList<string>? Added, IReadOnlyList<string>? Dropped) Capabilities(Section service)
-    {
-        var added = Capabilities(service, "cap_add");
-        var dropped = Capabilities(service, "cap_drop").Except(added).ToImmutableArray();
-        return (added.IsEmpty ? null : added, dropped.IsEmpty ? null : dropped);
-    }
-
     private static ImmutableArray<string> Capabilities(Section service, string key)
     {
-        const string Prefix = "CAP_";
-        var names = service.Texts(key).Select(text => text.Text.Trim().ToUpperInvariant())
-            .Select(name => name == AllCapabilities || name.StartsWith(Prefix, StringComparison.Ordinal)
-                ? name : Prefix + name)
+        var names = service.Texts(key).Select(text => SecurityOptions.NormalizeCapability(text.Text.Trim()))
             .Distinct().Order(StringComparer.Ordinal).ToImmutableArray();
-        return names.Contains(AllCapabilities) ? [AllCapabilities] : names;
+        return names.Contains(SecurityOptions.AllCapabilities) ? [SecurityOptions.AllCapabilities] : names;
     }
 
     private static List<UlimitDto>? Ulimits(Section service)

@@ -153,20 +153,20 @@ internal sealed class ServiceDeployment(Section service)
         const string key = "generic_resources";
         var resources = new List<GenericResourceDto>();
         foreach (var item in reservations.Items(key))
-            if (reservations.Of(item, reservations.At(key)) is { } outer)
+        {
+            var outer = reservations.Of(item, reservations.At(key));
+            if (outer?.Part("discrete_resource_spec") is { } resource)
             {
-                if (outer.Part("discrete_resource_spec") is { } resource)
+                var spec = new DiscreteResourceDto
                 {
-                    var counted = new DiscreteResourceDto
-                    {
-                        Kind = resource.Text("kind"), Value = resource.Whole("value") ?? 0,
-                    };
-                    if (counted.Value > 0)
-                        resources.Add(new GenericResourceDto { DiscreteResourceSpec = counted });
-                    resource.Close();
-                }
-                outer.Close();
+                    Kind = resource.Text("kind"), Value = resource.Whole("value") ?? 0,
+                };
+                if (spec.Value > 0)
+                    resources.Add(new GenericResourceDto { DiscreteResourceSpec = spec });
+                resource.Close();
             }
+            outer?.Close();
+        }
         return resources.Count > 0 ? resources : null;
     }
 

@@ -67,21 +67,12 @@ internal static class ServicePlanner
     /// <summary>Maps Compose's <c>pull_policy</c> to the pull policy label.</summary>
     private static IEnumerable<KeyValuePair<string, string>> Pull(Section service, bool builds)
     {
-        switch (service.Text("pull_policy"))
-        {
-            case null:
-            case "build" when builds:
-                return [];
-            case "always":
-                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "always")];
-            case "missing" or "if_not_present":
-                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "missing")];
-            case "never":
-                return [KeyValuePair.Create(ServiceOptions.Pull.Label, "never")];
-            default:
-                service.Warning("pull_policy", "has no effect: the supported values are always, missing and never");
-                return [];
-        }
+        var policy = service.Text("pull_policy");
+        if (policy is "always" or "missing" or "if_not_present" or "never")
+            return [KeyValuePair.Create(ServiceOptions.Pull.Label, policy == "if_not_present" ? "missing" : policy)];
+        if (policy is not null && !(policy == "build" && builds))
+            service.Warning("pull_policy", "has no effect: the supported values are always, missing and never");
+        return [];
     }
 
     private static DriverDto LogDriver(Section logging)

@@ -64,9 +64,9 @@ internal static class ServicePorts
 
     private static IEnumerable<PortConfigDto> ParseLong(Section port)
     {
-        var target = port.Text("target") is { } inside ? ParseRange(inside) : throw new FormatException(
-            "target is missing: specify the container port");
-        var published = port.Text("published") is { Length: > 0 } outside and not "0" ? ParseRange(outside) : default;
+        var target = ParseRange(
+            port.Text("target") ?? throw new FormatException("target is missing: specify the container port"));
+        var published = port.Text("published") is { Length: > 0 } text and not "0" ? ParseRange(text) : default;
         var mode = Mode(port);
         var address = port.Text("host_ip") is { Length: > 0 } written ? ParseAddress(written) : "";
         if (mode != "host" && IsSpecific(address))

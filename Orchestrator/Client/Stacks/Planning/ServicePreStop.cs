@@ -9,7 +9,7 @@ internal static class ServicePreStop
 {
     private const string Key = "pre_stop";
 
-    /// <summary>An unsupported hook is skipped with a warning, for compatibility with earlier versions.</summary>
+    /// <summary>An unsupported hook is only a warning, because version 0.2 deploys files with any hook.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Labels(Section service)
     {
         var hooks = service.Items(Key).Select(item => service.Of(item, service.At(Key))).OfType<Section>().ToList();

@@ -29,13 +29,11 @@ internal static class ServiceVariables
     {
         var values = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var item in service.Find(key) is { } files ? ShortForms.List(files).Items : [])
-        {
-            if (SourceOf(item, service, key) is not { } source)
-                continue;
-            Read(source, reading.Sources, name => reading.Variables.Find(name) ?? own?.GetValueOrDefault(name), values,
-                service.Problems);
-        }
+            if (SourceOf(item, service, key) is { } source)
+                Read(source, reading.Sources, LookUp, values, service.Problems);
         return values;
+
+        string? LookUp(string name) => reading.Variables.Find(name) ?? own?.GetValueOrDefault(name);
     }
 
     private static Source? SourceOf(YamlValue item, Section service, string key)

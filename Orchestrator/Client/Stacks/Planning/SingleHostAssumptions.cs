@@ -33,7 +33,7 @@ internal static class SingleHostAssumptions
         .Any(mount => mount is { ReadOnly: false, Source: "/var/run/docker.sock" or "/run/docker.sock" });
 
     private static bool IsOnlyOn(PlannedService service, List<string> networks) =>
-        service.Spec.TaskTemplate!.Networks is [_, ..] joined && joined.All(first => networks.Contains(first.Target!));
+        service.Spec.TaskTemplate!.Networks is [_, ..] joined && joined.All(item => networks.Contains(item.Target!));
 
     private static bool IsOnLoopback(PortConfigDto port) =>
         IPAddress.TryParse(port.HostIp, out var address) && IPAddress.IsLoopback(address);

@@ -46,9 +46,9 @@ internal sealed class StackContents
         var references = new List<NamedFile>();
         foreach (var item in service.Items(_kind))
             if (item is YamlText text)
-                Add(references, Reference(text.Text, text.Place, service, null));
+                AddReference(references, text.Text, text.Place, service, null);
             else if (service.Of(item, service.At(_kind)) is { } part)
-                Add(references, Reference(part.Text("source") ?? "", part.PlaceOf("source"), service, part));
+                AddReference(references, part.Text("source") ?? "", part.PlaceOf("source"), service, part);
         foreach (var same in references.GroupBy(reference => reference.Target.Name).Where(group => group.Count() > 1))
             service.Error(_kind, $"{same.Count()} entries have the target {same.Key}: give each a different target");
         return [.. references.OrderBy(reference => reference.Name, StringComparer.Ordinal)];
@@ -73,13 +73,7 @@ internal sealed class StackContents
         return (_paths.GetValueOrDefault(key), data);
     }
 
-    private static void Add(List<NamedFile> references, NamedFile? reference)
-    {
-        if (reference is not null)
-            references.Add(reference);
-    }
-
-    private NamedFile? Reference(string key, ComposePlace place, Section service, Section? options)
+    private void AddReference(List<NamedFile> files, string key, ComposePlace place, Section service, Section? options)
     {
         var (target, uid, gid) = (options?.Text("target"), options?.Text("uid"), options?.Text("gid"));
         var mode = options is null ? null : FileBits.Of(options);
@@ -90,17 +84,17 @@ internal sealed class StackContents
             target = PodNames.VariableTarget + variable;
         }
         options?.Close();
-        if (_known.TryGetValue(key, out var content))
+        if (!_known.TryGetValue(key, out var content))
         {
-            _used.Add(key);
-            return new NamedFile(content.Name, new FileTargetDto
-            {
-                Name = target ?? key, Uid = uid ?? "0", Gid = gid ?? "0", Mode = mode ?? FileBits.ReadableByAll,
-            });
+            service.Error(_kind, $"\"{Shown.Short(key)}\" is not defined in the top-level \"{_kind}\" section. "
+                + Suggestions.DidYouMean(Shown.Short(key), _known.Keys), place);
+            return;
         }
-        service.Error(_kind, $"\"{Shown.Short(key)}\" is not defined in the top-level \"{_kind}\" section. "
-            + Suggestions.DidYouMean(Shown.Short(key), _known.Keys), place);
-        return null;
+        _used.Add(key);
+        files.Add(new NamedFile(content.Name, new FileTargetDto
+        {
+            Name = target ?? key, Uid = uid ?? "0", Gid = gid ?? "0", Mode = mode ?? FileBits.ReadableByAll,
+        }));
     }
 
     private PlannedFile Plan(string key, Section content, StackNaming marks)

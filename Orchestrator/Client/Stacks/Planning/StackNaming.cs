@@ -40,7 +40,7 @@ internal sealed record StackNaming(string Stack)
                 + "(letters, digits, -, _ and dots), starting and ending with a letter or digit");
     }
 
-    private static bool IsName(string name, int longest, string symbols) => name.Length > 0 && name.Length <= longest
+    public static bool IsName(string name, int maxLength, string symbols) => name.Length > 0 && name.Length <= maxLength
         && char.IsAsciiLetterOrDigit(name[0]) && char.IsAsciiLetterOrDigit(name[^1])
         && name.All(c => char.IsAsciiLetterOrDigit(c) || symbols.Contains(c, StringComparison.Ordinal));
 

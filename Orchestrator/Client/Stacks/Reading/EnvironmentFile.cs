@@ -6,24 +6,17 @@ namespace Orchestrator.Client.Stacks.Reading;
 /// Parses <c>.env</c> and <c>env_file</c> files: one <c>NAME=value</c> per line. Quoted values may contain spaces,
 /// <c>#</c> and newlines. In single quotes, the only escape is <c>\'</c>.
 /// </summary>
-internal sealed class EnvironmentFile
+internal sealed partial class EnvironmentFile(
+    string source, ComposeFile file, Func<string, string?> outside, Dictionary<string, string?> values,
+    ProblemList problems)
 {
     private const string Export = "export ";
 
-    private readonly string _text;
-    private readonly ComposeFile _file;
-    private readonly Func<string, string?> _outside;
-    private readonly ProblemList _problems;
-    private readonly Dictionary<string, string?> _values;
+    private readonly string _text = source.ReplaceLineEndings("\n");
     private bool _isRaw;
     private Action<string, ComposePlace>? _onRewritten;
     private int _at;
     private int _line = 1;
-
-    private EnvironmentFile(
-        string text, ComposeFile file, Func<string, string?> outside, Dictionary<string, string?> values,
-        ProblemList problems) =>
-        (_text, _file, _outside, _values, _problems) = (text.ReplaceLineEndings("\n"), file, outside, values, problems);
 
     /// <param name="outside">variables that take precedence over those of the files during interpolation</param>
     /// <param name="values">the variables so far; receives this file's, with null for a name without a value</param>
@@ -43,7 +36,7 @@ internal sealed class EnvironmentFile
 
     private void ReadEntry()
     {
-        var place = new ComposePlace(_file, _line);
+        var place = new ComposePlace(file, _line);
         var line = RestOfLine();
         var written = line.TrimStart();
         if (written.Length == 0 || written[0] == '#')
@@ -58,7 +51,7 @@ internal sealed class EnvironmentFile
         if (!IsName(name))
         {
             // The error omits the line, which is often part of a multi-line secret such as a key.
-            _problems.Error(place, "the line does not start with a variable name: write NAME=value, and put "
+            problems.Error(place, "the line does not start with a variable name: write NAME=value, and put "
                 + "multi-line values in quotes");
             Skip(line.Length + 1);
             return;
@@ -66,13 +59,13 @@ internal sealed class EnvironmentFile
         Skip(end < 0 ? line.Length : end + 1);
         try
         {
-            _values[name] = end < 0 ? _outside(name) ?? _values.GetValueOrDefault(name) : ReadValue(place);
-            if (end >= 0 && line[end] == '=' && _values[name] != line[(end + 1)..])
+            values[name] = end < 0 ? outside(name) ?? values.GetValueOrDefault(name) : ReadValue(place);
+            if (end >= 0 && line[end] == '=' && values[name] != line[(end + 1)..])
                 _onRewritten?.Invoke(name, place);
         }
         catch (FormatException e)
         {
-            _problems.Error(place, $"{name}: {e.Message}; text in single quotes is taken literally");
+            problems.Error(place, $"{name}: {e.Message}; text in single quotes is taken literally");
         }
         Skip(RestOfLine().Length + 1);
     }
@@ -119,35 +112,23 @@ internal sealed class EnvironmentFile
         return rest.IsEmpty || rest[0] == '#';
     }
 
-    private static string Unescape(string text)
+    private static string Unescape(string text) => EscapeSequence().Replace(text, match => match.Value[1] switch
     {
-        var result = new StringBuilder();
-        for (var i = 0; i < text.Length; i++)
-        {
-            if (text[i] != '\\' || i + 1 == text.Length)
-            {
-                result.Append(text[i]);
-                continue;
-            }
-            i++;
-            result.Append(text[i] switch
-            {
-                'n' => "\n",
-                'r' => "\r",
-                't' => "\t",
-                '$' => "$$",
-                '"' or '\\' => text[i].ToString(),
-                _ => $"\\{text[i]}",
-            });
-        }
-        return result.ToString();
-    }
+        'n' => "\n",
+        'r' => "\r",
+        't' => "\t",
+        '$' => "$$",
+        _ => match.Value[1..],
+    });
+
+    [GeneratedRegex(@"\\[nrt$""\\]")]
+    private static partial Regex EscapeSequence();
 
     private string Expand(string text, ComposePlace place) => VariableText.Expand(
-        text, name => _outside(name) ?? _values.GetValueOrDefault(name),
-        name => _problems.Warning(place, $"the variable {name} is not set, so an empty string is used"),
+        text, name => outside(name) ?? values.GetValueOrDefault(name),
+        name => problems.Warning(place, $"the variable {name} is not set, so an empty string is used"),
         // The warning omits the name, which may be part of a password.
-        onKept: () => _problems.Warning(place, "a $ that no known variable follows is kept, although Docker Compose "
+        onKept: () => problems.Warning(place, "a $ that no known variable follows is kept, although Docker Compose "
             + "would remove it with the next word: put the value in single quotes"));
 
     private string RestOfLine()

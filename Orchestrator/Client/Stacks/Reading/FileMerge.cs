@@ -4,7 +4,8 @@ namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>
 /// Merges a later Compose file into an earlier one. Maps are merged, lists are concatenated without duplicates, and
-/// other values are replaced.
+/// other values are replaced. <see cref="Rules"/> has the exceptions by path. <c>lower</c> is the earlier value, and
+/// <c>upper</c> the later one.
 /// </summary>
 internal static class FileMerge
 {
@@ -153,10 +154,11 @@ internal static class FileMerge
         var merged = Joined(Joined(lower, upper, SourceKey), upper, TargetKey);
         return WarnIfShorter(merged, Joined(lower, upper, TargetKey), lower, "source");
 
-        string? TargetKey(YamlValue item) =>
-            (item is YamlMap map && TextOf(map, "target") is { Length: > 0 } own ? own : SourceKey(item)) is { } name
-                ? Path.Combine(folder, name)
-                : null;
+        string? TargetKey(YamlValue item)
+        {
+            var name = item is YamlMap map && TextOf(map, "target") is { Length: > 0 } path ? path : SourceKey(item);
+            return name is null ? null : Path.Combine(folder, name);
+        }
     };
 
     private static YamlValue Hosts(YamlValue lower, YamlValue upper, string path) =>

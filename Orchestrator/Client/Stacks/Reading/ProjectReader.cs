@@ -1,24 +1,16 @@
 namespace Orchestrator.Client.Stacks.Reading;
 
 /// <summary>Reads Compose files, interpolates and merges them, and resolves include and extends.</summary>
-internal sealed class ProjectReader
+internal sealed class ProjectReader(
+    SourceFiles sources, ProblemList problems, ImmutableArray<string> including, ProjectVariables variables)
 {
     private const int MaxDepth = 32;
     private const int MaxServices = 1000;
     private const string Extends = "extends";
 
-    private readonly SourceFiles _sources;
-    private readonly ProblemList _problems;
-    private readonly ImmutableArray<string> _including;
     private readonly Dictionary<string, YamlMap?> _extended = new(StringComparer.Ordinal);
 
-    private ProjectReader(
-        SourceFiles sources, ProblemList problems, ImmutableArray<string> including, ProjectVariables variables)
-    {
-        (_sources, _problems, _including, Variables) = (sources, problems, including, variables);
-    }
-
-    public ProjectVariables Variables { get; }
+    public ProjectVariables Variables { get; } = variables;
 
     /// <exception cref="ComposeException">a file is missing or is not a Compose file</exception>
     public static YamlMap Read(
@@ -30,12 +22,12 @@ internal sealed class ProjectReader
         var (own, included) = (new List<YamlMap>(), new List<YamlMap>());
         foreach (var file in files)
         {
-            var next = ReadFile(file, new ComposePlace(file, 0)) ?? throw new ComposeException(_problems.All);
+            var next = ReadFile(file, new ComposePlace(file, 0)) ?? throw new ComposeException(problems.All);
             if (next.Find("include") is { } include)
                 included.AddRange(ShortForms.List(include).Items.Select(item => Include(item, file)).OfType<YamlMap>());
             own.Add(next.Without("include"));
         }
-        var late = LateExtends.Find(own, _problems);
+        var late = LateExtends.Find(own, problems);
         var merged = own.Select(file => ResolveExtends(file, late))
             .Aggregate((all, next) => FileMerge.Merge(all, next));
         var model = ResolveExtends(merged, skipped: []);
@@ -44,42 +36,42 @@ internal sealed class ProjectReader
 
     private YamlMap? ReadFile(ComposeFile file, ComposePlace named)
     {
-        if (_sources.ReadText(file.Path, named) is not { } text)
+        if (sources.ReadText(file.Path, named) is not { } text)
             return null;
-        _sources.Variables.TryAdd(file, Variables);
-        var value = YamlReader.Read(text, file, _problems);
+        sources.Variables.TryAdd(file, Variables);
+        var value = YamlReader.Read(text, file, problems);
         if (value is not YamlMap map)
-            throw _problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
+            throw problems.Fatal(value.Place, $"the file {(value.IsNull ? "is empty" : $"is {Shown.Kind(value)}")}: "
                 + "a Compose file must be a map with a top-level \"services\" section");
-        MisplacedExtensions.WarnAtTopLevel(map, _problems);
-        return Variables.AreLiteral ? map : new Interpolation(Variables.Find, _problems).Apply(map);
+        MisplacedExtensions.WarnAtTopLevel(map, problems);
+        return Variables.AreLiteral ? map : new Interpolation(Variables.Find, problems).Apply(map);
     }
 
     private YamlMap? Include(YamlValue value, ComposeFile by)
     {
         WarnOfUnknownKeys(value, "include", "path", "project_directory", "env_file");
         var paths = value is YamlMap map ? map.Find("path") : value;
-        var files = Texts(paths).Select(path => _sources.FullPath(path, by.Folder)).ToImmutableArray();
+        var files = Texts(paths).Select(path => sources.FullPath(path, by.Folder)).ToImmutableArray();
         if (files.IsEmpty)
         {
-            _problems.Error(value.Place, "include requires a file path, such as - ./db/compose.yml");
+            problems.Error(value.Place, "include requires a file path, such as - ./db/compose.yml");
             return null;
         }
-        if (files.FirstOrDefault(path => path == by.Path || _including.Contains(path)) is { } cycle)
-            throw _problems.Fatal(value.Place, $"{cycle} includes itself");
-        if (_including.Length >= MaxDepth)
-            throw _problems.Fatal(value.Place, $"includes are nested more than {MaxDepth} files deep");
+        if (files.FirstOrDefault(path => path == by.Path || including.Contains(path)) is { } cycle)
+            throw problems.Fatal(value.Place, $"{cycle} includes itself");
+        if (including.Length >= MaxDepth)
+            throw problems.Fatal(value.Place, $"includes are nested more than {MaxDepth} files deep");
         var folder = value is YamlMap options && options.Find("project_directory") is YamlText given
-            ? _sources.FullPath(given.Text, by.Folder)
+            ? sources.FullPath(given.Text, by.Folder)
             : Path.GetDirectoryName(files[0]) ?? "/";
-        var variables = Variables.Within(EnvironmentFiles(value, by, folder), value.Place, _sources, _problems);
-        return new ProjectReader(_sources, _problems, [.. _including, by.Path, .. files], variables)
-            .Read([.. files.Select(path => _sources.Describe(path, folder))]);
+        var nested = Variables.Within(EnvironmentFiles(value, by, folder), value.Place, sources, problems);
+        return new ProjectReader(sources, problems, [.. including, by.Path, .. files], nested)
+            .Read([.. files.Select(path => sources.Describe(path, folder))]);
     }
 
     private ImmutableArray<string> EnvironmentFiles(YamlValue include, ComposeFile by, string folder) =>
         include is YamlMap options && options.Find("env_file") is { } named
-            ? [.. Texts(named).Select(path => _sources.FullPath(path, by.Folder))]
+            ? [.. Texts(named).Select(path => sources.FullPath(path, by.Folder))]
             : [Path.Join(folder, ProjectVariables.DefaultFile)];
 
     private static IEnumerable<string> Texts(YamlValue? value) =>
@@ -109,7 +101,7 @@ internal sealed class ProjectReader
                 if (!seen.TryGetValue(entry.Key, out var place))
                     added.Add(entry);
                 else if (place != entry.KeyPlace)
-                    _problems.Error(place, $"{section.Key}.{entry.Key} is also defined in the included file "
+                    problems.Error(place, $"{section.Key}.{entry.Key} is also defined in the included file "
                         + $"{entry.KeyPlace}: rename one of the two, or override it in a later file of the same "
                         + "include path list");
             model = model.With(section.Key, new YamlMap([.. own.Entries, .. added], own.Place));
@@ -122,7 +114,7 @@ internal sealed class ProjectReader
         if (model.Find("services") is not YamlMap services)
             return model;
         if (services.Entries.Length > MaxServices)
-            throw _problems.Fatal(services.Place, $"there are more than {MaxServices} services");
+            throw problems.Fatal(services.Place, $"there are more than {MaxServices} services");
         var entries = ImmutableArray.CreateBuilder<YamlEntry>(services.Entries.Length);
         var weight = 0L;
         foreach (var entry in services.Entries)
@@ -132,7 +124,7 @@ internal sealed class ProjectReader
                 : entry.Value;
             weight += value.Weight;
             if (weight > YamlReader.Heaviest)
-                throw _problems.Fatal(entry.KeyPlace, "with extends resolved, the services are larger than "
+                throw problems.Fatal(entry.KeyPlace, "with extends resolved, the services are larger than "
                     + $"{YamlReader.Heaviest / 1_000_000} MB");
             entries.Add(entry with { Value = value });
         }
@@ -145,13 +137,13 @@ internal sealed class ProjectReader
             return service;
         var own = service.Without(Extends);
         if (depth > MaxDepth)
-            throw _problems.Fatal(
+            throw problems.Fatal(
                 extends.Place, $"the service extends itself, or extends is nested more than {MaxDepth} deep");
         WarnOfUnknownKeys(extends, Extends, "service", "file");
         var name = extends is YamlMap map ? map.Find("service") : extends;
         if (name is not YamlText { Text: var baseName })
         {
-            _problems.Error(extends.Place, "extends requires a service name, as in extends: { service: base }");
+            problems.Error(extends.Place, "extends requires a service name, as in extends: { service: base }");
             return own;
         }
         if (extends is YamlMap options && options.Find("file") is YamlText file)
@@ -162,31 +154,31 @@ internal sealed class ProjectReader
         }
         if (siblings.Find(baseName) is YamlMap found)
             return FileMerge.Merge(Extended(found, siblings, depth + 1), own, FileMerge.Service);
-        _problems.Error(name.Place, $"cannot extend service {baseName}: it is not defined. "
+        problems.Error(name.Place, $"cannot extend service {baseName}: it is not defined. "
             + Suggestions.DidYouMean(Shown.Short(baseName), siblings.Entries.Select(entry => entry.Key)));
         return own;
     }
 
-    /// <summary>Not an error, because released versions deploy such files.</summary>
+    /// <summary>Not an error, because versions up to 0.4 deploy such files.</summary>
     private void WarnOfUnknownKeys(YamlValue value, string path, params string[] known)
     {
         foreach (var entry in (value as YamlMap)?.Entries ?? [])
             if (!known.Contains(entry.Key) && !Interpolation.IsExtension(entry.Key))
-                _problems.Warning(entry.KeyPlace, $"{path}.{Shown.Short(entry.Key)}: has no effect: the valid keys "
+                problems.Warning(entry.KeyPlace, $"{path}.{Shown.Short(entry.Key)}: has no effect: the valid keys "
                     + $"are {string.Join(", ", known)}");
     }
 
     /// <returns>the file's services section</returns>
     private YamlMap? ExtendedFile(YamlText file)
     {
-        var path = _sources.FullPath(file.Text, file.Place.Source.Folder);
+        var path = sources.FullPath(file.Text, file.Place.Source.Folder);
         if (!_extended.TryGetValue(path, out var services))
         {
             var folder = Path.GetDirectoryName(path) ?? "/";
-            var model = ReadFile(_sources.Describe(path, folder), file.Place);
+            var model = ReadFile(sources.Describe(path, folder), file.Place);
             _extended[path] = services = model?.Find("services") as YamlMap;
             if (model is not null && services is null)
-                _problems.Error(file.Place, $"{path} has no services");
+                problems.Error(file.Place, $"{path} has no services");
         }
         return services;
     }

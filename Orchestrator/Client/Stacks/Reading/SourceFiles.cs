@@ -31,7 +31,6 @@ internal sealed class SourceFiles(ComposeInput input, ProblemList problems)
     }
 
     /// <param name="named">the location that refers to the file</param>
-    /// <param name="most">the maximum size in bytes</param>
     /// <returns>null if the file is missing, unreadable or too large; an error unless missing and optional</returns>
     public byte[]? Read(string path, ComposePlace named, bool isNeeded = true, int most = Largest)
     {

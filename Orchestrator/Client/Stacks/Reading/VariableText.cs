@@ -7,19 +7,12 @@ namespace Orchestrator.Client.Stacks.Reading;
 /// With <c>:</c> before the operator, an empty value counts as unset. <c>$$</c> is a literal dollar sign, and so is
 /// a <c>$</c> that no name follows.
 /// </summary>
-internal sealed class VariableText
+internal sealed class VariableText(string text, Func<string, string?> valueOf, Action<string> onUnset, Action? onKept)
 {
     private const int MaxDepth = 16;
     private const int MaxLength = 1_000_000;
 
-    private readonly string _text;
-    private readonly Func<string, string?> _valueOf;
-    private readonly Action<string> _onUnset;
-    private readonly Action? _onKept;
     private int _at;
-
-    private VariableText(string text, Func<string, string?> valueOf, Action<string> onUnset, Action? onKept) =>
-        (_text, _valueOf, _onUnset, _onKept) = (text, valueOf, onUnset, onKept);
 
     /// <param name="onUnset">called with the name of each unset variable that expands to an empty string</param>
     /// <param name="onKept">if given, an unknown <c>$NAME</c> is kept and reported through this callback; for env
@@ -38,13 +31,13 @@ internal sealed class VariableText
         if (depth > MaxDepth)
             throw new FormatException($"more than {MaxDepth} variables are nested in each other");
         var result = new StringBuilder();
-        while (_at < _text.Length && (depth == 0 || _text[_at] != '}'))
+        while (_at < text.Length && (depth == 0 || text[_at] != '}'))
         {
-            var literalLength = _text.AsSpan(_at).IndexOfAny('$', depth == 0 ? '$' : '}');
-            var end = literalLength < 0 ? _text.Length : _at + literalLength;
-            result.Append(_text, _at, end - _at);
+            var literalLength = text.AsSpan(_at).IndexOfAny('$', depth == 0 ? '$' : '}');
+            var end = literalLength < 0 ? text.Length : _at + literalLength;
+            result.Append(text, _at, end - _at);
             _at = end;
-            if (_at < _text.Length && _text[_at] == '$')
+            if (_at < text.Length && text[_at] == '$')
                 result.Append(ReadVariable(isUsed, depth));
             if (result.Length > MaxLength)
                 throw new FormatException($"after interpolation, the value is longer than {MaxLength} characters");
@@ -62,12 +55,12 @@ internal sealed class VariableText
         var name = TakeName();
         if (name.Length == 0)
             return "$";
-        if (_valueOf(name) is { } value)
+        if (valueOf(name) is { } value)
             return value;
-        if (_onKept is null)
+        if (onKept is null)
             return Unset(name, isUsed);
         if (isUsed)
-            _onKept();
+            onKept();
         return "$" + name;
     }
 
@@ -76,12 +69,12 @@ internal sealed class VariableText
         var name = TakeName();
         if (name.Length == 0)
             throw new FormatException("${ must be followed by a variable name; write $$ for a literal $");
-        var value = _valueOf(name);
+        var value = valueOf(name);
         if (Accept('}'))
             return value ?? Unset(name, isUsed);
         if (Accept(':') && value?.Length == 0)
             value = null;
-        var op = _at < _text.Length ? _text[_at++] : '\0';
+        var op = _at < text.Length ? text[_at++] : '\0';
         if (op is not ('-' or '?' or '+'))
             throw new FormatException(
                 $"${{{name} is not closed by a }}: write ${{{name}}}, or ${{{name}:-text}} with a default");
@@ -103,13 +96,13 @@ internal sealed class VariableText
     private string Unset(string name, bool isUsed)
     {
         if (isUsed)
-            _onUnset(name);
+            onUnset(name);
         return "";
     }
 
     private bool Accept(char wanted)
     {
-        if (_at >= _text.Length || _text[_at] != wanted)
+        if (_at >= text.Length || text[_at] != wanted)
             return false;
         _at++;
         return true;
@@ -118,9 +111,9 @@ internal sealed class VariableText
     private string TakeName()
     {
         var start = _at;
-        while (_at < _text.Length
-            && (char.IsAsciiLetter(_text[_at]) || _text[_at] == '_' || (_at > start && char.IsAsciiDigit(_text[_at]))))
+        while (_at < text.Length
+            && (char.IsAsciiLetter(text[_at]) || text[_at] == '_' || (_at > start && char.IsAsciiDigit(text[_at]))))
             _at++;
-        return _text[start.._at];
+        return text[start.._at];
     }
 }

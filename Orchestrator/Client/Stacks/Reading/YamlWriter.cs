@@ -17,13 +17,8 @@ internal sealed class YamlWriter(bool dollarsAreText)
     /// <summary>Words that other YAML parsers read as a Boolean or null.</summary>
     private static readonly string[] Keywords = ["true", "false", "yes", "no", "on", "off", "y", "n", "null"];
 
-    public static string Write(YamlMap file, bool dollarsAreText)
-    {
-        var text = new StringBuilder();
-        foreach (var line in new YamlWriter(dollarsAreText).Lines(file))
-            text.Append(line).Append('\n');
-        return text.ToString();
-    }
+    public static string Write(YamlMap file, bool dollarsAreText) =>
+        string.Join('\n', new YamlWriter(dollarsAreText).Lines(file)) + "\n";
 
     private IEnumerable<string> Lines(YamlValue value) => value switch
     {

@@ -114,10 +114,8 @@ public static class Forecaster
     {
         var highest = float.NaN;
         for (var other = step - Day; other >= 0; other -= Day)
-        {
             if (other != step - Week)
                 highest = float.MaxNumber(highest, values[other]);
-        }
         return Math.Min(At(values, step - Week), 1.5f * highest);
     }
 
@@ -170,10 +168,8 @@ public static class Forecaster
             var decay = Math.Pow(0.5, 1.0 / ErrorHalfLife);
             var weight = 1.0;
             for (var origin = values.Length - 1 - horizon; origin >= FirstOrigin; origin--, weight *= decay)
-            {
                 if (!float.IsNaN(values[origin] + values[origin + horizon]))
                     _origins.Add((origin, weight));
-            }
         }
 
         public int FirstOrigin { get; }

@@ -12,9 +12,12 @@ public sealed record MetricForecast(AutoscaleMetric Metric, Forecast Forecast)
         if (Forecast.Model == ForecastModel.None)
             return $"{name} not in use: too little history";
         var peak = Forecast.PeakAt(now);
-        var status = !Forecast.BeatsNaive ? "not in use, does not beat the naive forecast"
-            : peak is null ? "not in use, lacks recent data"
-            : "in use";
+        var status = (Forecast.BeatsNaive, peak) switch
+        {
+            (false, _) => "not in use, does not beat the naive forecast",
+            (true, null) => "not in use, lacks recent data",
+            _ => "in use",
+        };
         var value = peak is null ? "" : $"{Amount(peak.Value)} predicted ";
         var seconds = Math.Ceiling(Forecast.Lead.TotalSeconds).ToString(CultureInfo.InvariantCulture);
         return $"{name} {status}: {value}({Forecast.Model.ToString().ToLowerInvariant()} model, "
