@@ -52,10 +52,7 @@ internal sealed class ArgumentNormalizer(Command command, string path, bool stop
         var equals = word.IndexOf('=', StringComparison.Ordinal);
         var name = equals < 0 ? word : word[..equals];
         if (name == "--help")
-        {
-            HelpRequested = true;
-            return i;
-        }
+            return RequestHelp(i);
         if (Globals is not null && IsGlobal(name))
         {
             Globals = Globals.With(name, equals < 0 ? ValueAfter(words, i, name) : word[(equals + 1)..]);

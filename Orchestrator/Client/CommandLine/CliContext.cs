@@ -134,7 +134,7 @@ public sealed record CliContext
 
     public static CliContext OfProcess() => new CliContext
     {
-        Out = Writer(Console.OpenStandardOutput()),
+        Out = new StreamWriter(Console.OpenStandardOutput()) { AutoFlush = false },
         // Console.Error would look up the locale's encoding first, which is unnecessary here.
         Error = TextWriter.Synchronized(new StreamWriter(Console.OpenStandardError()) { AutoFlush = true }),
         OutIsTerminal = !Console.IsOutputRedirected,
@@ -177,8 +177,6 @@ public sealed record CliContext
             : null,
         CreateFolder = path => Directory.CreateDirectory(path),
     };
-
-    private static StreamWriter Writer(Stream stream) => new(stream) { AutoFlush = false };
 
     private static int Size(Func<int> query, int fallback)
     {

@@ -2,6 +2,7 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.CommandLine;
 
+/// <param name="Rest">the words after the global flags, starting with the command</param>
 internal sealed record GlobalOptions(IReadOnlyList<string> Rest)
 {
     public const string NamespaceVariable = "SWARMNET_NAMESPACE";

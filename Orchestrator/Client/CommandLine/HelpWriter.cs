@@ -68,7 +68,6 @@ internal static class HelpWriter
         .OrderBy(child => group.Depth == 0 ? child.Topic : null)
         .GroupBy(child => group.Depth == 0 && child.Topic is { } topic ? $"{topic} commands" : "Commands");
 
-    /// <summary>Options that precede the command.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Globals =>
     [
         new("-H, --host address", "Daemon to connect to: unix:///path.sock, tcp://host:port or ssh://user@host\n"

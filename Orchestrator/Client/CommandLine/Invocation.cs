@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
 using Orchestrator.Client.Contexts;
+using Orchestrator.Client.Specs;
 using Orchestrator.Client.Syntax;
 using Orchestrator.Client.Transport;
 
@@ -99,6 +100,17 @@ internal sealed class Invocation(CliCommand command, ParseResult parsed, CliCont
         foreach (var text in List(flag))
             map = Read(flag, text, pair => KeyValues.With(map, pair));
         return map;
+    }
+
+    /// <summary>Applies <c>--label-rm</c>, and then <c>--label-add</c>.</summary>
+    public IReadOnlyDictionary<string, string>? EditLabels(IReadOnlyDictionary<string, string>? labels)
+    {
+        var removed = List("--label-rm");
+        ListFlag.WarnOfMissing(this, "--label-rm", removed.Where(key => labels?.ContainsKey(key) != true));
+        labels = KeyValues.Without(labels, removed);
+        foreach (var text in List("--label-add"))
+            labels = Read("--label-add", text, pair => KeyValues.With(labels, pair));
+        return labels;
     }
 
     public T? Parse<T>(string flag, Func<string, T> parse)

@@ -215,10 +215,7 @@ internal static class Catalog
             },
             new("swarm", "Manage the cluster with the command names of docker swarm", CommandTopic.Cluster)
             {
-                Children =
-                [
-                    .. SwarmEntries,
-                ],
+                Children = SwarmEntries,
             },
             new("explain", "Explain scheduling decisions", CommandTopic.Observability)
             {

@@ -15,6 +15,19 @@ internal static class ListOutput
             view.Write(run.Out, rows, run.Text("--format"));
     }
 
+    /// <summary>For commands whose <c>--format</c> is table or json. Checks the flag before the request.</summary>
+    public static async Task<int> TableOrJsonAsync<T>(
+        Invocation run, Func<Task<T>> request, Func<T, JsonNode?> toJson, Action<Invocation, T> writeTable)
+    {
+        var isJson = run.Choice("--format", "table", "json") == "json";
+        var response = await request();
+        if (isJson)
+            run.Out.WriteLine(JsonText.Indented(toJson(response)));
+        else
+            writeTable(run, response);
+        return ExitCode.Ok;
+    }
+
     /// <summary>For commands that list only with <c>--ls</c>.</summary>
     public static void WarnOfUnusedFlags(Invocation run)
     {

@@ -6,7 +6,7 @@ namespace Orchestrator.Client.Commands;
 
 /// <summary>
 /// One namespace of a command that covers all of them. Such a command sends its requests to each namespace, so the
-/// managers authorize them as usual, and older managers give complete results too.
+/// managers authorize them as usual, and version 0.3 gives complete results too.
 /// </summary>
 /// <param name="Run">the command in this namespace</param>
 /// <param name="IsCurrent">whether this is the user's selected namespace</param>
@@ -31,7 +31,7 @@ internal sealed record NamespaceView(string Name, Invocation Run, bool IsCurrent
         }
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e) || e.Status == 403)
         {
-            return Only(run); // a manager without namespaces, or a task's read-only socket
+            return Only(run); // versions before 0.3 have no namespaces, and a task's socket is read-only
         }
     }
 

@@ -9,6 +9,16 @@ internal static class CredentialFile
     public static string ReadText(CliContext context, string path, string source) =>
         Read(context, path, source, bytes => SavedText.Decode(bytes).Trim());
 
+    /// <returns>null without the flag; empty for an empty path, which clears the setting</returns>
+    public static string? ReadFlag(Invocation run, string flag)
+    {
+        var path = run.Text(flag);
+        if (string.IsNullOrEmpty(path))
+            return path;
+        var text = ReadText(run.Context, path, flag);
+        return text.Length > 0 ? text : throw CliException.Usage($"{flag}: the file is empty");
+    }
+
     /// <param name="parse">may throw a <see cref="FormatException"/></param>
     public static T Read<T>(CliContext context, string path, string source, Func<byte[], T> parse)
     {

@@ -12,9 +12,7 @@ internal static class CompletionCommand
             "swarmnet completion bash > /etc/bash_completion.d/swarmnet",
             "swarmnet completion fish | source",
         ],
-        Usage = "bash|zsh|fish",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "bash|zsh|fish",
         Choices = CompletionScripts.Shells,
     };
 

@@ -3,7 +3,6 @@ using Orchestrator.Client.Commands.WebUi;
 
 namespace Orchestrator.Client.Commands.Access;
 
-/// <summary><c>user create</c>, <c>user issue</c> and <c>user revoke</c>.</summary>
 internal static class CredentialCommands
 {
     public const string RoleSyntax = "ROLE, ROLE:NAMESPACE, or ROLE:* for all namespaces";
@@ -31,9 +30,7 @@ internal static class CredentialCommands
             "swarmnet user create lead --role operator:shop --role 'viewer:*'",
             "swarmnet user create ci --role deployer:shop --token",
         ],
-        Usage = "NAME",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "NAME",
         Flags = [Flag.List("--role", $"Grant a role: {RoleSyntax}", "role"), .. IssueFlags],
     };
 
@@ -43,10 +40,7 @@ internal static class CredentialCommands
             request => run.Api.IssueCredentialAsync(run.Arguments[0], request, ct), ct))
     {
         Examples = ["swarmnet user issue dev -o laptop.context", "swarmnet user issue dev --token --for 12h"],
-        Usage = "USER",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = AccessClient.UserKind,
+        OneName = AccessClient.UserKind,
         Flags =
         [
             Flag.Text("--default-namespace", "Namespace for clients that select none, such as docker", "name"),

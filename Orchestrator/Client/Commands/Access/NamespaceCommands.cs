@@ -26,7 +26,7 @@ internal static class NamespaceCommands
     })
     {
         Examples = ["swarmnet namespace create shop", "swarmnet namespace create --quota-memory 16g staging"],
-        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = SettingFlags,
+        OneArgument = "NAME", Flags = SettingFlags,
     };
 
     public static CliCommand BuildUpdate() => new(
@@ -46,7 +46,7 @@ internal static class NamespaceCommands
             "swarmnet namespace update --quota-tasks 50 --quota-cpu none shop",
             "swarmnet namespace update --guarantee-cpu 25% --weight 2 --reclaim guarantee shop",
         ],
-        Usage = "NAMESPACE", MinArguments = 1, MaxArguments = 1, Completes = AccessClient.NamespaceKind,
+        OneName = AccessClient.NamespaceKind,
         Flags = SettingFlags,
     };
 
@@ -70,11 +70,7 @@ internal static class NamespaceCommands
 
     public static CliCommand BuildRemove() => new(
         "namespace rm", "Remove namespaces that hold no objects and in which nobody has a role.",
-        (run, ct) => BatchRun.EachAsync(run, async name =>
-        {
-            await run.Api.RemoveNamespaceAsync(name, ct);
-            run.Out.WriteLine(name);
-        }))
+        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveNamespaceAsync(name, ct)))
     {
         Examples = ["swarmnet namespace rm shop"], Names = AccessClient.NamespaceKind,
     };
@@ -101,7 +97,7 @@ internal static class NamespaceCommands
             Queue = QueueFlags.Read(run),
         };
         if (request.Queue is not null)
-            await run.Api.ListQueuesAsync(ct); // fails on an older daemon, which would ignore the settings
+            await run.Api.ListQueuesAsync(ct); // fails before version 0.3, which would ignore the settings
         return request;
 
         long? Limit(string flag, Func<string, long> parse) => run.Parse(flag, text => text == Unlimited ? -1

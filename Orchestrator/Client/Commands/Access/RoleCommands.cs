@@ -24,7 +24,7 @@ internal static class RoleCommands
             "swarmnet role create releaser --from viewer --allow update,rollback:service",
             "swarmnet role create no-shell --from deployer --remove '*:exec,port-forward,task-archive'",
         ],
-        Usage = "NAME", MinArguments = 1, MaxArguments = 1, Flags = RuleFlags,
+        OneArgument = "NAME", Flags = RuleFlags,
     };
 
     public static CliCommand BuildUpdate() => new(
@@ -39,7 +39,7 @@ internal static class RoleCommands
         })
     {
         Examples = ["swarmnet role update --allow create:exec releaser"],
-        Usage = "ROLE", MinArguments = 1, MaxArguments = 1, Completes = AccessClient.RoleKind, Flags = RuleFlags,
+        OneName = AccessClient.RoleKind, Flags = RuleFlags,
     };
 
     public static CliCommand BuildList() => new("role ls", "List the roles.", async (run, ct) =>
@@ -70,11 +70,8 @@ internal static class RoleCommands
     };
 
     public static CliCommand BuildRemove() => new(
-        "role rm", "Remove custom roles that nobody has.", (run, ct) => BatchRun.EachAsync(run, async name =>
-        {
-            await run.Api.RemoveRoleAsync(name, ct);
-            run.Out.WriteLine(name);
-        }))
+        "role rm", "Remove custom roles that nobody has.",
+        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveRoleAsync(name, ct)))
     {
         Examples = ["swarmnet role rm releaser"], Names = AccessClient.RoleKind,
     };

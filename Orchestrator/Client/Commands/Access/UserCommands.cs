@@ -49,10 +49,7 @@ internal static class UserCommands
     })
     {
         Examples = ["swarmnet user update --role-add deployer:shop --role-rm viewer:shop dev"],
-        Usage = "USER",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = AccessClient.UserKind,
+        OneName = AccessClient.UserKind,
         Flags =
         [
             Flag.List("--role-add", $"Grant a role: {CredentialCommands.RoleSyntax}", "role"),
@@ -61,11 +58,8 @@ internal static class UserCommands
     };
 
     public static CliCommand BuildRemove() => new(
-        "user rm", "Remove users, and end their open streams.", (run, ct) => BatchRun.EachAsync(run, async name =>
-        {
-            await run.Api.RemoveUserAsync(name, ct);
-            run.Out.WriteLine(name);
-        }))
+        "user rm", "Remove users, and end their open streams.",
+        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveUserAsync(name, ct)))
     {
         Examples = ["swarmnet user rm dev"], Names = AccessClient.UserKind,
     };

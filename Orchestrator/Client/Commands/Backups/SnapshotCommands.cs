@@ -4,7 +4,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <summary><c>volume snapshots</c> and <c>volume restore</c>.</summary>
 internal static class SnapshotCommands
 {
     private static readonly string[] Shown = ["ID", "Time", "Age", "Kind", "Size", "Cluster", "Volume", "Note"];
@@ -39,10 +38,7 @@ internal static class SnapshotCommands
             "swarmnet volume restore --snapshot 4f2a9c1e --node node3 shop_data",
             "swarmnet volume restore --from shop_data shop_data-check",
         ],
-        Usage = "VOLUME",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = VolumeClient.Kind,
+        OneName = VolumeClient.Kind,
         Flags =
         [
             .. RepositoryFlags.Create(),

@@ -9,7 +9,7 @@ internal static class VolumeBackupClient
 {
     private const int FeaturesFormat = 17;
 
-    /// <summary>An older manager would ignore the stack, the members and the restore command of a policy.</summary>
+    /// <summary>Version 0.3 would ignore the stack, the members and the restore command of a policy.</summary>
     public static async Task RequireBackupFeatureAsync(this ApiClient api, string feature, CancellationToken ct)
     {
         if (await api.GetFeaturesAsync(ct) is not { Format: >= FeaturesFormat })
@@ -21,19 +21,10 @@ internal static class VolumeBackupClient
         this ApiClient api, CancellationToken ct) =>
         api.GetAsync("/swarmnet/v1/volume-backups", () => VolumeBackupJson.Wire.IReadOnlyListBackupPolicyDto, ct);
 
-    /// <returns>null if the caller lacks the permission, or the manager has no backups</returns>
-    public static async Task<IReadOnlyList<BackupPolicyDto>?> TryListBackupPoliciesAsync(
-        this ApiClient api, CancellationToken ct)
-    {
-        try
-        {
-            return await api.ListBackupPoliciesAsync(ct);
-        }
-        catch (CliException e) when (e.Status is 403 or 404 || PathClient.IsUnsupported(e))
-        {
-            return null;
-        }
-    }
+    /// <returns>null if the caller lacks the permission, or before version 0.3</returns>
+    public static Task<IReadOnlyList<BackupPolicyDto>?> TryListBackupPoliciesAsync(
+        this ApiClient api, CancellationToken ct) => OptionalCall.TryAsync(
+        () => api.ListBackupPoliciesAsync(ct), e => e.Status is 403 or 404 || PathClient.IsUnsupported(e));
 
     public static Task<BackupPolicyDto> GetBackupPolicyAsync(this ApiClient api, string volume, CancellationToken ct) =>
         api.GetAsync(PathOf(volume), () => VolumeBackupJson.Wire.BackupPolicyDto, ct);

@@ -4,7 +4,6 @@ using Orchestrator.Client.Commands.Volumes;
 
 namespace Orchestrator.Client.Commands.Backups;
 
-/// <summary><c>volume backup</c>.</summary>
 internal static class VolumeBackupCommand
 {
     private static readonly string[] Actions = ["--rm", "--show", "--cancel"];
@@ -86,17 +85,8 @@ internal static class VolumeBackupCommand
         return ExitCode.Ok;
     }
 
-    public static async Task<BackupPolicyDto?> FindAsync(Invocation run, string volume, CancellationToken ct)
-    {
-        try
-        {
-            return await run.Api.GetBackupPolicyAsync(volume, ct);
-        }
-        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public static Task<BackupPolicyDto?> FindAsync(Invocation run, string volume, CancellationToken ct) =>
+        OptionalCall.TryAsync(() => run.Api.GetBackupPolicyAsync(volume, ct), e => e.ExitCode == ExitCode.NotFound);
 
     /// <summary>Settings without a flag keep their values.</summary>
     private static async Task SetPolicyAsync(Invocation run, string volume, CancellationToken ct)

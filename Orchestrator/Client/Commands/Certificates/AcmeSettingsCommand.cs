@@ -39,14 +39,15 @@ internal static class AcmeSettingsCommand
             throw CliException.Usage("only one of --acme-root and --acme-eab-key-file can read standard input");
         var changes = new AcmeSettingsDto
         {
-            Directory = run.Text("--acme-directory"), Email = run.Text("--acme-email"), Root = Content("--acme-root"),
-            EabKeyId = run.Text("--acme-eab-key-id"), EabKey = Content("--acme-eab-key-file"),
+            Directory = run.Text("--acme-directory"), Email = run.Text("--acme-email"),
+            Root = CredentialFile.ReadFlag(run, "--acme-root"),
+            EabKeyId = run.Text("--acme-eab-key-id"), EabKey = CredentialFile.ReadFlag(run, "--acme-eab-key-file"),
         };
         if (run.Has("--acme-dns-add") || run.Has("--acme-dns-rm"))
         {
             changes.DnsAdd = run.ParseEach("--acme-dns-add", DnsDomainSyntax.Parse);
             changes.DnsRemove = run.List("--acme-dns-rm");
-            // An older manager would ignore these fields.
+            // Version 0.3 would ignore these fields.
             if ((await run.Api.InspectAcmeAsync(ct)).Read().Dns is null)
                 throw new CliException(ExitCode.Failed, "this manager is too old for DNS-01: upgrade the managers");
         }
@@ -68,10 +69,6 @@ internal static class AcmeSettingsCommand
         text.Line("Account", settings.Account);
         text.List("DNS-01", [.. (settings.Dns ?? []).Select(DnsDomainSyntax.Format)]);
         return ExitCode.Ok;
-
-        string? Content(string flag) => run.Text(flag) is not { Length: > 0 } path ? run.Text(flag)
-            : CredentialFile.ReadText(run.Context, path, flag) is { Length: > 0 } content ? content
-            : throw CliException.Usage($"{flag}: the file is empty");
     }
 
     private static void Advise(Invocation run, IReadOnlyList<DnsDomainDto> domains)

@@ -29,11 +29,7 @@ internal static class CertificateCommands
     public static CliCommand BuildRenew() => new(
         "certificate renew",
         "Request new certificates now, or retry failed orders. The command does not wait for the result.",
-        (run, ct) => BatchRun.EachAsync(run, async host =>
-        {
-            await run.Api.RenewCertificateAsync(host, ct);
-            run.Out.WriteLine(host);
-        }))
+        (run, ct) => BatchRun.EchoEachAsync(run, host => run.Api.RenewCertificateAsync(host, ct)))
     {
         Examples = ["swarmnet certificate renew shop.example.com"], Names = CertificateClient.Kind,
     };

@@ -9,9 +9,7 @@ internal static class JoinTokenCommand
         new("join-token", "Show the command that joins a host to the cluster, or rotate the join token.", RunAsync)
     {
         Examples = ["swarmnet join-token worker", "swarmnet join-token --rotate manager"],
-        Usage = "worker|manager",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "worker|manager",
         Choices = [Worker, Manager],
         Flags =
         [
@@ -28,7 +26,11 @@ internal static class JoinTokenCommand
                 $"unknown role: {role}", "in \"swarmnet join-token\"", Suggestions.DidYouMean(role, [Worker, Manager])
                     ?? "Use worker or manager.");
         if (run.IsOn("--rotate"))
-            await RotateAsync(run, role, ct);
+        {
+            var swarm = await run.Api.GetSwarmAsync(ct);
+            await run.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
+            run.Error.WriteLine($"The {role} join token was rotated.");
+        }
         if (!run.IsOn("--quiet"))
             await PrintAsync(run, role, ct);
         else
@@ -53,13 +55,6 @@ internal static class JoinTokenCommand
         await run.Error.FlushAsync(ct);
         run.Out.WriteLine($"    swarmnet join --token {token} {address}");
         await run.Out.FlushAsync(ct);
-    }
-
-    private static async Task RotateAsync(Invocation run, string role, CancellationToken ct)
-    {
-        var swarm = await run.Api.GetSwarmAsync(ct);
-        await run.Api.RotateJoinTokensAsync(swarm, worker: role == Worker, manager: role == Manager, ct);
-        run.Error.WriteLine($"The {role} join token was rotated.");
     }
 
     private static string TokenOf(SwarmDto swarm, string role) =>

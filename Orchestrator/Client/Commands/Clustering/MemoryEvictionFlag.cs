@@ -8,7 +8,7 @@ internal static class MemoryEvictionFlag
 
     private const int Format = 15;
 
-    /// <summary>An older daemon would store the label and ignore it.</summary>
+    /// <summary>Versions before 0.3 would store the label and ignore it.</summary>
     public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
         run.IsOn(Name) ? run.Api.RequireFormatAsync(Format, Name, ct) : Task.CompletedTask;
 }

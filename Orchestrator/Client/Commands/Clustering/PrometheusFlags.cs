@@ -20,7 +20,7 @@ internal static class PrometheusFlags
             + "standard input, and an empty value removes them", "file"),
     ];
 
-    /// <summary>An older daemon would store the credentials as a label that every user can read.</summary>
+    /// <summary>Versions before 0.3 would store the credentials as a label that every user can read.</summary>
     public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
         run.Has(Url) || run.Has(Credentials)
             ? run.Api.RequireFormatAsync(AutoscaleOptions.Query.RequiredFormat, Url, ct)

@@ -18,7 +18,7 @@ internal static class UsageWeightsFlag
             spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.UsageWeights}={run.Read(Name, text, Valid)}");
     }
 
-    /// <summary>An older daemon would store the label and ignore it.</summary>
+    /// <summary>Versions before 0.3 would store the label and ignore it.</summary>
     public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
         run.Has(Name) ? run.Api.RequireFormatAsync(Format, Name, ct) : Task.CompletedTask;
 

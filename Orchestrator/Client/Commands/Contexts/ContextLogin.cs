@@ -5,7 +5,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Contexts;
 
-/// <summary><c>context login</c> and <c>context logout</c>.</summary>
 internal static class ContextLogin
 {
     private static readonly TimeSpan TimeLimit = TimeSpan.FromMinutes(10);
@@ -65,27 +64,31 @@ internal static class ContextLogin
         return ExitCode.Ok;
     }
 
-    private static ClusterContext RequireLoginPossible(string name, ClusterContext saved) =>
-        saved.CaCertificate is null
-            ? throw CliException.Usage(
+    private static ClusterContext RequireLoginPossible(string name, ClusterContext saved)
+    {
+        if (saved.CaCertificate is null)
+            throw CliException.Usage(
                 $"context {name} does not use TLS", null,
-                $"Set it up: swarmnet context update {name} --host tcp://MANAGER:2376 --ca-cert FILE")
-            : (saved.Certificate ?? saved.Token) is not null
-                ? throw new CliException(
-                    ExitCode.Conflict, $"context {name} has a credential, which a login would replace", null,
-                    "Create another context for the login: swarmnet context create --help")
-                : saved;
+                $"Set it up: swarmnet context update {name} --host tcp://MANAGER:2376 --ca-cert FILE");
+        if ((saved.Certificate ?? saved.Token) is not null)
+            throw new CliException(
+                ExitCode.Conflict, $"context {name} has a credential, which a login would replace", null,
+                "Create another context for the login: swarmnet context create --help");
+        return saved;
+    }
 
-    private static string Choose(Invocation run, IReadOnlyList<string> providers, string? last) =>
-        providers.Count == 0
-            ? throw new CliException(
+    private static string Choose(Invocation run, IReadOnlyList<string> providers, string? last)
+    {
+        if (providers.Count == 0)
+            throw new CliException(
                 ExitCode.Failed, "this cluster has no identity provider for logins", null,
-                "An administrator adds one with: swarmnet identity-provider create")
-            : run.Choice("--provider", [.. providers])
-                ?? providers.FirstOrDefault(name => providers.Count == 1 || name == last)
-                ?? throw CliException.Usage(
-                    "this cluster has several identity providers", null,
-                    $"Choose one with --provider: {string.Join(", ", providers)}");
+                "An administrator adds one with: swarmnet identity-provider create");
+        return run.Choice("--provider", [.. providers])
+            ?? providers.FirstOrDefault(name => providers.Count == 1 || name == last)
+            ?? throw CliException.Usage(
+                "this cluster has several identity providers", null,
+                $"Choose one with --provider: {string.Join(", ", providers)}");
+    }
 
     private static async Task<SignInResultDto> WithBrowserAsync(
         Invocation run, SignInClient client, string provider, CancellationToken ct)

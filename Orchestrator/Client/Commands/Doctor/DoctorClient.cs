@@ -4,7 +4,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Doctor;
 
-/// <summary>API calls for diagnostics.</summary>
 internal static class DoctorClient
 {
     public static Task<IReadOnlyList<FindingDto>> ListFindingsAsync(this ApiClient api, CancellationToken ct) =>

@@ -72,8 +72,7 @@ internal static class DoctorCommand
 
     private static void WriteDetail(TextWriter output, string name, string? text)
     {
-        if (string.IsNullOrEmpty(text))
-            return;
-        output.WriteLine($"{"",-20}{name}: {text.Replace("\n", $"\n{"",-25}", StringComparison.Ordinal)}");
+        if (!string.IsNullOrEmpty(text))
+            output.WriteLine($"{"",-20}{name}: {text.Replace("\n", $"\n{"",-25}", StringComparison.Ordinal)}");
     }
 }

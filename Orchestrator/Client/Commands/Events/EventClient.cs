@@ -3,7 +3,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Events;
 
-/// <summary>API calls for cluster events.</summary>
 internal static class EventClient
 {
     /// <param name="cursor">the last event received; takes precedence over <paramref name="since"/></param>

@@ -25,6 +25,7 @@ internal sealed record PlacementEdit(uint? HttpPort, uint? HttpsPort, string[] A
     {
         if (IsEmpty)
             return settings;
+        // Version 0.3 sends no constraints.
         var constraints = settings.Constraints?.ToList() ?? throw new CliException(
             ExitCode.Failed, "the manager does not support the gateway's ports and constraints", null, "Upgrade it.");
         foreach (var removed in Removed)

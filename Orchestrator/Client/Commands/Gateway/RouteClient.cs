@@ -20,18 +20,11 @@ internal static class RouteClient
     public static Task<ApiDocument<GatewaySettingsDto>> InspectGatewayAsync(this ApiClient api, CancellationToken ct) =>
         api.GetDocumentAsync(Settings, () => RouteJson.Wire.GatewaySettingsDto, ct);
 
-    /// <summary>An older daemon always uses the default ports.</summary>
-    public static async Task<GatewayPortsDto> GatewayPortsAsync(Invocation run, CancellationToken ct)
-    {
-        try
-        {
-            return await run.Api.GetAsync($"{Settings}/ports", () => RouteJson.Wire.GatewayPortsDto, ct);
-        }
-        catch (CliException e) when (e.Status == 403 || LegacyErrors.IsUnknownRoute(e, run.Address))
-        {
-            return new GatewayPortsDto();
-        }
-    }
+    /// <summary>Versions before 0.4 always use the default ports.</summary>
+    public static async Task<GatewayPortsDto> GatewayPortsAsync(Invocation run, CancellationToken ct) =>
+        await OptionalCall.TryAsync(
+            () => run.Api.GetAsync($"{Settings}/ports", () => RouteJson.Wire.GatewayPortsDto, ct),
+            e => e.Status == 403 || LegacyErrors.IsUnknownRoute(e, run.Address)) ?? new GatewayPortsDto();
 
     public static Task UpdateGatewayAsync(this ApiClient api, GatewaySettingsDto settings, CancellationToken ct) =>
         api.PostAsync($"{Settings}/update", ApiBody.Of(settings, RouteJson.Wire.GatewaySettingsDto), ct);

@@ -22,11 +22,7 @@ internal static class RouteListCommand
         var routes = await run.Api.ListRoutesAsync(run.Arguments is [var service] ? service : null, ct);
         foreach (var route in routes.Where(route => route.Message is not null))
             route.Message = run.Hints.Apply(route.Message!);
-        if (run.IsOn("--quiet"))
-            foreach (var route in routes)
-                run.Out.WriteLine(route.Url);
-        else
-            new ListView<RouteDto>(Columns(), Shown).Write(run.Out, routes, run.Text("--format"));
+        new ListView<RouteDto>(Columns(), Shown).Write(run, routes, route => route.Url);
         return ExitCode.Ok;
     }
 

@@ -91,28 +91,20 @@ internal static class ImageCommands
         }
     }
 
-    /// <summary>Fails before a long build or export if the daemon cannot take images.</summary>
+    /// <summary>Fails before a long build or export if the daemon is older than version 0.3.</summary>
     public static async Task RequireSupportAsync(Invocation run, CancellationToken ct)
     {
-        try
-        {
-            await run.Api.ListPushedImagesAsync(ct);
-        }
-        catch (CliException e) when (e.Status == 404)
-        {
+        if (await OptionalCall.TryAsync(() => run.Api.ListPushedImagesAsync(ct), e => e.Status == 404) is null)
             throw new CliException(
                 ExitCode.Failed, "this daemon's version of swarmnet cannot push images", null, "Upgrade the managers.");
-        }
     }
 
     private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
     {
         var images = (await run.Api.ListPushedImagesAsync(ct))
             .OrderBy(image => image.Name, NaturalOrder.Instance).ToList();
-        if (run.IsOn("--quiet"))
-            images.ForEach(image => run.Out.WriteLine($"{image.Name}@{image.Digest}"));
-        else
-            new ListView<PushedImageDto>(Columns(run.Now), Shown).Write(run.Out, images, run.Text("--format"));
+        new ListView<PushedImageDto>(Columns(run.Now), Shown)
+            .Write(run, images, image => $"{image.Name}@{image.Digest}");
         return ExitCode.Ok;
     }
 

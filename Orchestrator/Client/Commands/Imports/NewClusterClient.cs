@@ -62,16 +62,10 @@ internal static class NewClusterClient
 
     private static async Task<IReadOnlyList<string>> HostsWithAsync(ApiClient api, string image, CancellationToken ct)
     {
-        try
-        {
-            var path = $"/images/{string.Join('/', image.Split('/').Select(Uri.EscapeDataString))}/json";
-            var found = await api.GetDocumentAsync(path, () => WireJson.Default.String, ct);
-            return [.. Items(found.Json["Nodes"]).Select(node => (string)node!)];
-        }
-        catch (CliException e) when (e.Status is 400 or 404)
-        {
-            return [];
-        }
+        var path = $"/images/{string.Join('/', image.Split('/').Select(Uri.EscapeDataString))}/json";
+        var found = await OptionalCall.TryAsync(
+            () => api.GetDocumentAsync(path, () => WireJson.Default.String, ct), e => e.Status is 400 or 404);
+        return [.. Items(found?.Json["Nodes"]).Select(node => (string)node!)];
     }
 
     private static HashSet<string> Without(IEnumerable<string> hosts, string? header) =>

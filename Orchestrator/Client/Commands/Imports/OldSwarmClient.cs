@@ -172,17 +172,8 @@ internal sealed class OldSwarmClient(ApiAddress address, TimeProvider clock) : I
         }
     }
 
-    private async Task<NetworkDto?> FindNetworkAsync(string id, CancellationToken ct)
-    {
-        try
-        {
-            return await _api.GetClusterNetworkAsync(id, ct);
-        }
-        catch (CliException e) when (e.Status == 404)
-        {
-            return null;
-        }
-    }
+    private Task<NetworkDto?> FindNetworkAsync(string id, CancellationToken ct) =>
+        OptionalCall.TryAsync(() => _api.GetClusterNetworkAsync(id, ct), e => e.Status == 404);
 
     private async Task<T> CallAsync<T>(Func<Task<T>> call)
     {

@@ -5,8 +5,6 @@ namespace Orchestrator.Client.Commands.Info;
 
 internal static class VersionCommand
 {
-    private static readonly TemplateSchema Schema = TemplateSchema.Open;
-
     public static CliCommand Build() => new("version", "Show the client and daemon versions.", RunAsync)
     {
         Examples = ["swarmnet version", "swarmnet version --format '{{.Server.Version}}'"],
@@ -48,11 +46,11 @@ internal static class VersionCommand
             ["Client"] = new JsonObject { ["Version"] = Own },
             ["Server"] = new JsonObject
             {
-                ["Version"] = server.Version, ["ApiVersion"] = server.ApiVersion, ["MinAPIVersion"] =
-                    server.MinApiVersion,
+                ["Version"] = server.Version, ["ApiVersion"] = server.ApiVersion,
+                ["MinAPIVersion"] = server.MinApiVersion,
                 ["Os"] = server.Os, ["Arch"] = server.Arch, ["Name"] = server.Platform.Name,
             },
         };
-        SingleView.Write(run.Out, json, Schema, format);
+        SingleView.Write(run.Out, json, TemplateSchema.Open, format);
     }
 }

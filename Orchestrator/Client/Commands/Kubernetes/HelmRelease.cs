@@ -160,8 +160,8 @@ internal sealed class HelmRelease
         if (_action == HelmHook.Install)
             service = WithLabel(service, WorkloadLabels.Install, _digest);
         var label = ServiceOptions.DependsOn.Label;
-        if (service.Spec.Labels!.GetValueOrDefault(label) is { Length: > 0 } own)
-            awaited = [own, .. awaited];
+        if (service.Spec.Labels!.GetValueOrDefault(label) is { Length: > 0 } declared)
+            awaited = [declared, .. awaited];
         return awaited.Length == 0 ? service : WithLabel(service, label, string.Join(',', awaited));
     }
 

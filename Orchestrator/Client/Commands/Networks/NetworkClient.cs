@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Networks;
 
-/// <summary>API calls for networks.</summary>
 internal static class NetworkClient
 {
     public static ArgumentKind Kind { get; } = new("network", async (api, ct) =>

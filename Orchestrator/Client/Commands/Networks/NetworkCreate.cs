@@ -15,9 +15,7 @@ internal static class NetworkCreate
             "swarmnet network create --driver overlay --subnet 10.77.0.0/24 --attachable my_net",
             "swarmnet network create --opt encrypted --internal db_net",
         ],
-        Usage = "NETWORK",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "NETWORK",
         Flags =
         [
             Flag.Text("--driver", $"Network driver: {Overlay} (default), or a Docker driver with --scope swarm",

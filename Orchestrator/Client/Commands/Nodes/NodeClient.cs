@@ -3,7 +3,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>API calls for nodes.</summary>
 internal static class NodeClient
 {
     private const int MaxUpdateAttempts = 5;
@@ -51,19 +50,11 @@ internal static class NodeClient
     }
 
     /// <returns>null before version 0.5</returns>
-    public static async Task<NodeRemovalDto?> CheckNodeRemovalAsync(
-        this ApiClient api, ApiAddress address, string name, CancellationToken ct)
-    {
-        try
-        {
-            var path = ApiQuery.Path("swarmnet/v1/nodes", name, "/removal");
-            return await api.GetAsync(path, () => NodeReplacementJson.Wire.NodeRemovalDto, ct);
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, address))
-        {
-            return null;
-        }
-    }
+    public static Task<NodeRemovalDto?> CheckNodeRemovalAsync(
+        this ApiClient api, ApiAddress address, string name, CancellationToken ct) => OptionalCall.TryAsync(
+        () => api.GetAsync(
+            ApiQuery.Path("swarmnet/v1/nodes", name, "/removal"), () => NodeReplacementJson.Wire.NodeRemovalDto, ct),
+        e => LegacyErrors.IsUnknownRoute(e, address));
 
     public static Task RemoveNodeAsync(this ApiClient api, string name, bool force, CancellationToken ct) =>
         api.DeleteAsync(ApiQuery.With(ApiQuery.Path("nodes", name), ("force", force ? "1" : null)), ct);

@@ -21,10 +21,7 @@ internal static class NodeDrain
         })
     {
         Examples = ["swarmnet node drain node2", "swarmnet node drain --move-volumes node2"],
-        Usage = "NODE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = NodeClient.Kind,
+        OneName = NodeClient.Kind,
         Flags =
         [
             Flag.Switch(MoveVolumes, "Move the node's volumes too; their tasks run until the data is copied"),
@@ -43,7 +40,7 @@ internal static class NodeDrain
             spec.Labels = KeyValues.With(spec.Labels, $"{LabelNames.DrainDeadline}={DurationSyntax.Format(time)}");
         if (movesVolumes)
         {
-            // An older manager lacks this route. It would accept the label, but stop the tasks.
+            // Versions before 0.3 lack this route. They would accept the label, but stop the tasks.
             await run.Api.GetNodeVolumeMovesAsync(node.Id, ct);
             // A new value makes the managers retry the volumes that an earlier drain could not move.
             spec.Labels = KeyValues.With(

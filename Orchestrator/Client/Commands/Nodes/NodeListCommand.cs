@@ -29,12 +29,10 @@ internal static class NodeListCommand
         await Task.WhenAll(found, swarm).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var nodes = (await found).OrderBy(node => node.Description.Hostname, NaturalOrder.Instance).ToList();
         if (quiet)
-        {
             foreach (var node in nodes)
                 run.Out.WriteLine(node.Id);
-            return ExitCode.Ok;
-        }
-        Show(run, nodes, await swarm);
+        else
+            Show(run, nodes, await swarm);
         return ExitCode.Ok;
     }
 

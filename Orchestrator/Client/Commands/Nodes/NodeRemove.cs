@@ -13,12 +13,11 @@ internal static class NodeRemove
         ],
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EchoEachAsync(run, async name =>
     {
         await WarnAsync(run, name, ct);
         await NameSearch.WithHintAsync(run, NodeClient.Kind, name, (id, token) =>
             run.Api.RemoveNodeAsync(id, run.IsOn("--force"), token), ct);
-        run.Out.WriteLine(name);
     });
 
     private static async Task WarnAsync(Invocation run, string name, CancellationToken ct)
@@ -31,7 +30,7 @@ internal static class NodeRemove
         }
         catch (CliException)
         {
-            // Older managers track no volumes, and the removal reports all other errors.
+            // Versions before 0.3 track no volumes, and the removal reports all other errors.
         }
     }
 }

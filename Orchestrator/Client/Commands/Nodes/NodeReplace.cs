@@ -27,10 +27,7 @@ internal sealed class NodeReplace(Invocation run)
         (run, ct) => new NodeReplace(run).RunAsync(ct))
     {
         Examples = ["swarmnet node replace node2"],
-        Usage = "NODE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = NodeClient.Kind,
+        OneName = NodeClient.Kind,
         Flags = [Flag.Switch("--force", "Do not ask for confirmation", "-f")],
     };
 
@@ -67,15 +64,10 @@ internal sealed class NodeReplace(Invocation run)
         foreach (var view in await NamespaceView.AllAsync(run, ct))
         {
             using var api = new ApiClient(view.Run.Address, run.Context.Clock) { Timeout = PlanTimeout };
-            try
-            {
-                plan = await api.PlanReplacementAsync(plan?.NodeId ?? run.Arguments[0], ct);
-            }
-            catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
-            {
-                throw new CliException(
+            var node = plan?.NodeId ?? run.Arguments[0];
+            plan = await OptionalCall.TryAsync(() => api.PlanReplacementAsync(node, ct), LegacyErrors.IsUnknownRoute)
+                ?? throw new CliException(
                     ExitCode.Failed, "node replace requires version 0.4", null, "Upgrade the managers.");
-            }
             _volumes.AddRange(plan.Volumes.Select(volume => new Lost(view, volume)));
             _warnings.AddRange(plan.Warnings.Select(warning => (view, warning)));
         }
@@ -85,17 +77,15 @@ internal sealed class NodeReplace(Invocation run)
     private void ShowPlan()
     {
         var table = new TextTable();
-        table.Add(["VOLUME", "LAST BACKUP", "AGE", "ACTION"]);
+        table.Add("VOLUME", "LAST BACKUP", "AGE", "ACTION");
         foreach (var (view, volume) in _volumes)
         {
             var name = view.Qualify(volume.Name);
             table.Add(
-            [
                 name,
                 volume.Snapshot is null ? "-" : BackupReport.Short(volume.Snapshot),
                 volume.SnapshotTime is { } time ? Ages.Ago(time, run.Now) : "-",
-                volume.Reason is null ? $"restore on {volume.Target}" : "leave alone",
-            ]);
+                volume.Reason is null ? $"restore on {volume.Target}" : "leave alone");
             if (volume.Reason is not null)
                 _warnings.Add((view, $"volume {name} is left alone: {volume.Reason}"));
         }

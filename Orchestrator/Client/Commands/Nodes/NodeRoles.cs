@@ -6,21 +6,16 @@ internal static class NodeRoles
 {
     private const string Force = "--force";
 
-    public static CliCommand BuildPromote() =>
-        new(
-            "node promote",
-            "Promote nodes to managers.",
-            (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
+    public static CliCommand BuildPromote() => new(
+        "node promote", "Promote nodes to managers.", (run, ct) => EachAsync(run, JoinTokenCommand.Manager, false, ct))
     {
         Examples = ["swarmnet node promote node2 node3"],
         Names = NodeClient.Kind,
     };
 
-    public static CliCommand BuildDemote() =>
-        new(
-            "node demote",
-            "Demote managers to workers.",
-            (run, ct) => EachAsync(run, JoinTokenCommand.Worker, run.IsOn(Force), ct))
+    public static CliCommand BuildDemote() => new(
+        "node demote", "Demote managers to workers.",
+        (run, ct) => EachAsync(run, JoinTokenCommand.Worker, run.IsOn(Force), ct))
     {
         Examples = ["swarmnet node demote node3"],
         Names = NodeClient.Kind,

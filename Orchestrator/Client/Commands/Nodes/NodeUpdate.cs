@@ -15,10 +15,7 @@ internal static class NodeUpdate
             "swarmnet node update --availability drain --wait node2",
             "swarmnet node update --label-add disk=ssd node2",
         ],
-        Usage = "NODE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = NodeClient.Kind,
+        OneName = NodeClient.Kind,
         Flags =
         [
             Flag.Text("--availability", "active (accept tasks), pause (no new tasks) or drain (move tasks away)"),
@@ -46,20 +43,11 @@ internal static class NodeUpdate
         {
             Availability = availability ?? node.Spec.Availability, Role = role ?? node.Spec.Role,
         };
-        ApplyLabels(run, spec);
+        spec.Labels = run.EditLabels(spec.Labels);
         if (availability == Drain)
             return await NodeDrain.ApplyAsync(run, node, spec, deadline, run.IsOn("--wait"), ct);
         ServiceUpdateCalls.Warn(run, await run.Api.UpdateNodeAsync(node, spec, force: false, ct));
         run.Out.WriteLine(run.Arguments[0]);
         return ExitCode.Ok;
-    }
-
-    private static void ApplyLabels(Invocation run, NodeSpecDto spec)
-    {
-        var removed = run.List("--label-rm");
-        ListFlag.WarnOfMissing(run, "--label-rm", removed.Where(key => spec.Labels?.ContainsKey(key) != true));
-        spec.Labels = KeyValues.Without(spec.Labels, removed);
-        foreach (var text in run.List("--label-add"))
-            spec.Labels = run.Read("--label-add", text, pair => KeyValues.With(spec.Labels, pair));
     }
 }

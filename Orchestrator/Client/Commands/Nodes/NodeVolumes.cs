@@ -56,7 +56,7 @@ internal static class NodeVolumes
         }
         catch (CliException)
         {
-            return ""; // older managers track no volumes, and the node command reports all other errors
+            return ""; // versions before 0.3 track no volumes, and the node command reports all other errors
         }
     }
 

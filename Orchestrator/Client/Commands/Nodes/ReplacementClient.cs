@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Nodes;
 
-/// <summary>API calls that replace a dead node.</summary>
 internal static class ReplacementClient
 {
     public static Task<NodeReplacementDto> PlanReplacementAsync(

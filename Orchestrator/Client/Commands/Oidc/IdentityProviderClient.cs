@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Oidc;
 
-/// <summary>API calls for identity providers.</summary>
 internal static class IdentityProviderClient
 {
     private const string Collection = "swarmnet/v1/identity-providers";

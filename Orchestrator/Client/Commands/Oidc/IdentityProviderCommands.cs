@@ -40,7 +40,7 @@ internal static class IdentityProviderCommands
             "swarmnet identity-provider create github --issuer https://token.actions.githubusercontent.com "
                 + "--audience swarmnet-prod --rule repository=acme/shop,ref=refs/heads/main,role=deployer:blue",
         ],
-        Usage = "NAME", MinArguments = 1, MaxArguments = 1,
+        OneArgument = "NAME",
         Flags =
         [
             Flag.Text("--issuer", "URL of the issuer, exactly as in its tokens (required)", "url"),
@@ -54,7 +54,7 @@ internal static class IdentityProviderCommands
         "identity-provider update", "Update an identity provider. Issued tokens are affected at once.", UpdateAsync)
     {
         Examples = ["swarmnet identity-provider update sso --group-add ops=operator --group-rm interns"],
-        Usage = "PROVIDER", MinArguments = 1, MaxArguments = 1, Completes = IdentityProviderClient.Kind,
+        OneName = IdentityProviderClient.Kind,
         Flags = [.. MappingChanges, .. Settings],
     };
 
@@ -80,11 +80,7 @@ internal static class IdentityProviderCommands
 
     private static CliCommand BuildRemove() => new(
         "identity-provider rm", "Remove identity providers. Their tokens stop working at once.",
-        (run, ct) => BatchRun.EachAsync(run, async name =>
-        {
-            await run.Api.RemoveIdentityProviderAsync(name, ct);
-            run.Out.WriteLine(name);
-        }))
+        (run, ct) => BatchRun.EchoEachAsync(run, name => run.Api.RemoveIdentityProviderAsync(name, ct)))
     {
         Examples = ["swarmnet identity-provider rm sso"], Names = IdentityProviderClient.Kind,
     };
@@ -149,20 +145,14 @@ internal static class IdentityProviderCommands
                 + "a login ends when its first token expires.");
     }
 
-    private static IdentityProviderDto SettingsOf(Invocation run)
+    private static IdentityProviderDto SettingsOf(Invocation run) => new()
     {
-        return new IdentityProviderDto
-        {
-            Name = run.Arguments[0],
-            ClientSecret = Content("--client-secret-file"), CaCertificate = Content("--ca-cert"),
-            Scopes = run.Has("--scope") ? [.. run.List("--scope").Where(scope => scope.Length > 0)] : null,
-            UserClaim = run.Text("--user-claim"), GroupsClaim = run.Text("--groups-claim"),
-        };
-
-        string? Content(string flag) => run.Text(flag) is not { Length: > 0 } path ? run.Text(flag)
-            : CredentialFile.ReadText(run.Context, path, flag) is { Length: > 0 } text ? text
-            : throw CliException.Usage($"{flag}: the file is empty");
-    }
+        Name = run.Arguments[0],
+        ClientSecret = CredentialFile.ReadFlag(run, "--client-secret-file"),
+        CaCertificate = CredentialFile.ReadFlag(run, "--ca-cert"),
+        Scopes = run.Has("--scope") ? [.. run.List("--scope").Where(scope => scope.Length > 0)] : null,
+        UserClaim = run.Text("--user-claim"), GroupsClaim = run.Text("--groups-claim"),
+    };
 
     private static async Task<int> ListAsync(Invocation run, CancellationToken ct)
     {

@@ -3,7 +3,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Plugins;
 
-/// <summary>API calls for plugins.</summary>
 internal static class PluginClient
 {
     private const string Collection = "swarmnet/v1/plugins";

@@ -32,11 +32,8 @@ internal static class PluginCommands
         "plugin disable", "Stop plugins on all nodes. Their settings are kept.", async (run, ct) =>
         {
             await run.Api.RequirePluginsAsync(ct);
-            return await BatchRun.EachAsync(run, async name =>
-            {
-                await NameSearch.WithHintAsync(run, PluginClient.Kind, name, run.Api.DisablePluginAsync, ct);
-                run.Out.WriteLine(name);
-            });
+            return await BatchRun.EchoEachAsync(
+                run, name => NameSearch.WithHintAsync(run, PluginClient.Kind, name, run.Api.DisablePluginAsync, ct));
         })
     {
         Examples = ["swarmnet plugin disable policy"], Names = PluginClient.Kind,

@@ -91,17 +91,9 @@ internal static class PluginUpdateCommands
         }, ct);
     }
 
-    private static async Task<ClusterPluginDto?> FindAsync(Invocation run, string name, CancellationToken ct)
-    {
-        try
-        {
-            return (await run.Api.InspectPluginAsync(name, ct)).Read();
-        }
-        catch (CliException e) when (e.Status == 404)
-        {
-            return null; // its last setting was removed, and no node has its files
-        }
-    }
+    /// <returns>null if its last setting was removed, and no node has its files</returns>
+    private static async Task<ClusterPluginDto?> FindAsync(Invocation run, string name, CancellationToken ct) =>
+        (await OptionalCall.TryAsync(() => run.Api.InspectPluginAsync(name, ct), e => e.Status == 404))?.Read();
 
     private static async Task<Dictionary<string, string>> ReadSettingsAsync(Invocation run, CancellationToken ct)
     {

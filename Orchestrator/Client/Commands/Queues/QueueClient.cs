@@ -6,19 +6,13 @@ internal static class QueueClient
 {
     private const string Collection = "swarmnet/v1/queues";
 
-    /// <exception cref="CliException">the daemon is too old</exception>
-    public static async Task<IReadOnlyList<QueueDto>> ListQueuesAsync(this ApiClient api, CancellationToken ct)
-    {
-        try
-        {
-            return await api.GetAsync($"/{Collection}", () => QueueJson.Wire.IReadOnlyListQueueDto, ct);
-        }
-        catch (CliException e) when (e.Status is 404 or 501)
-        {
-            throw new CliException(
-                ExitCode.Failed, "the daemon does not support queues", null, "Upgrade swarmnet on all managers.");
-        }
-    }
+    /// <exception cref="CliException">the daemon is older than version 0.3</exception>
+    public static async Task<IReadOnlyList<QueueDto>> ListQueuesAsync(this ApiClient api, CancellationToken ct) =>
+        await OptionalCall.TryAsync(
+            () => api.GetAsync($"/{Collection}", () => QueueJson.Wire.IReadOnlyListQueueDto, ct),
+            e => e.Status is 404 or 501)
+        ?? throw new CliException(
+            ExitCode.Failed, "the daemon does not support queues", null, "Upgrade swarmnet on all managers.");
 
     public static Task<ApiDocument<QueueDto>> InspectQueueAsync(
         this ApiClient api, string name, CancellationToken ct) =>

@@ -11,9 +11,7 @@ internal static class ClusterBackup
         "backup", "Write the cluster's state to an encrypted file: services, nodes, tokens and the CA.", RunAsync)
     {
         Examples = ["swarmnet backup cluster.bak", "swarmnet backup --passphrase-file /root/phrase - | ssh h 'cat >b'"],
-        Usage = "FILE|-",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "FILE|-",
         Flags =
         [
             Passphrase.Flag,

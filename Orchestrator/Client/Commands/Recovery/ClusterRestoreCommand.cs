@@ -13,9 +13,7 @@ internal static class ClusterRestoreCommand
         "restore", "Restore a cluster from a backup, with this host as its only manager.", RunAsync)
     {
         Examples = ["swarmnet restore cluster.bak", "swarmnet restore --advertise-addr 192.168.1.10 cluster.bak"],
-        Usage = "FILE|-",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "FILE|-",
         Flags =
         [
             Passphrase.Flag,

@@ -95,7 +95,7 @@ internal static class DecisionText
         WriteMore(output, refusals.Nodes - Math.Min(MaxShown, refusals.Shown.Count));
     }
 
-    private static void WriteMore(TextWriter output, int more)
+    public static void WriteMore(TextWriter output, int more)
     {
         if (more > 0)
             output.WriteLine($"and {more} more");

@@ -9,36 +9,24 @@ namespace Orchestrator.Client.Commands.Scheduling;
 /// <summary>Commands that explain why tasks are placed on a node or remain pending.</summary>
 internal static class ExplainCommands
 {
-    public static CliCommand BuildService() => New("service", ServiceClient.Kind,
+    public static CliCommand BuildService() => New("service", "web", ServiceClient.Kind,
         "Show why a service's tasks fail or are pending, and where its next task would be placed.", RunServiceAsync);
 
-    public static CliCommand BuildTask() => New("task", completes: null,
+    public static CliCommand BuildTask() => New("task", "web.1", completes: null,
         "Show where a task runs and whether its node is still suitable, or why the task fails or is pending.",
         RunTaskAsync);
 
-    public static CliCommand BuildNode() => New("node", NodeClient.Kind,
+    public static CliCommand BuildNode() => New("node", "host1", NodeClient.Kind,
         "Show a node's reservations and which pending tasks it could accept; self is this host.", RunNodeAsync);
 
     private static CliCommand New(
-        string kind, ArgumentKind? completes, string summary, Func<Invocation, CancellationToken, Task<int>> run) =>
-        new($"explain {kind}", summary, run)
+        string kind, string example, ArgumentKind? completes, string summary,
+        Func<Invocation, CancellationToken, Task<int>> run) => new($"explain {kind}", summary, run)
     {
-        Examples =
-        [
-            $"swarmnet explain {kind} {Example(kind)}", $"swarmnet explain {kind} {Example(kind)} --format json",
-        ],
-        Usage = kind == "node" ? "self|NODE" : kind.ToUpperInvariant(),
-        MinArguments = 1,
-        MaxArguments = 1,
+        Examples = [$"swarmnet explain {kind} {example}", $"swarmnet explain {kind} {example} --format json"],
+        OneArgument = kind == "node" ? "self|NODE" : kind.ToUpperInvariant(),
         Completes = completes,
         Flags = [Flag.Format("table or json", "-f")],
-    };
-
-    private static string Example(string kind) => kind switch
-    {
-        "service" => "web",
-        "task" => "web.1",
-        _ => "host1",
     };
 
     private static Task<int> RunServiceAsync(Invocation run, CancellationToken ct) => ShowAsync(
@@ -61,24 +49,20 @@ internal static class ExplainCommands
         ExplanationText.Task(run, task, failed is null ? new() : await run.Api.GetLastOutputAsync(failed, ct));
     }
 
-    private static Task WriteNodeAsync(Invocation run, NodeExplanationDto node)
-    {
-        ExplanationText.Node(run, node);
-        return Task.CompletedTask;
-    }
+    private static Task<int> RunNodeAsync(Invocation run, CancellationToken ct) =>
+        ListOutput.TableOrJsonAsync(run, () => ReadNodeAsync(run, ct), PlacementClient.ToJson, ExplanationText.Node);
 
-    private static Task<int> RunNodeAsync(Invocation run, CancellationToken ct) => ShowAsync(
-        run, node => WriteNodeAsync(run, node), PlacementClient.ToJson, async () =>
+    private static async Task<NodeExplanationDto> ReadNodeAsync(Invocation run, CancellationToken ct)
+    {
+        var name = await NameSearch.ResolveSelfAsync(run, run.Arguments[0], ct);
+        var parts = await NamespaceView.ReadAsync(
+            await NamespaceView.AllAsync(run, ct), view => ExplainNodeAsync(view, name, ct), ct);
+        return parts is [var only] ? only : parts[0] with
         {
-            var name = await NameSearch.ResolveSelfAsync(run, run.Arguments[0], ct);
-            var parts = await NamespaceView.ReadAsync(
-                await NamespaceView.AllAsync(run, ct), view => ExplainNodeAsync(view, name, ct), ct);
-            return parts is [var only] ? only : parts[0] with
-            {
-                Waiting = [.. parts.SelectMany(part => part.Waiting).OrderBy(waiting => waiting.Since)],
-                LeftOut = parts.Sum(part => part.LeftOut),
-            };
-        });
+            Waiting = [.. parts.SelectMany(part => part.Waiting).OrderBy(waiting => waiting.Since)],
+            LeftOut = parts.Sum(part => part.LeftOut),
+        };
+    }
 
     private static async Task<NodeExplanationDto> ExplainNodeAsync(
         NamespaceView view, string name, CancellationToken ct)

@@ -88,9 +88,7 @@ internal static class ExplanationText
                 waiting.Verdict.Fits ? "fits" : $"{waiting.Verdict.Filter}: {waiting.Verdict.Detail}",
                 waiting.Verdict.Remedy ?? "");
         table.WriteTo(run.Out);
-        var more = node.Waiting.Count - MaxWaiting + node.LeftOut;
-        if (more > 0)
-            run.Out.WriteLine($"and {more} more");
+        DecisionText.WriteMore(run.Out, node.Waiting.Count - MaxWaiting + node.LeftOut);
     }
 
     private static void WriteFailing(Invocation run, FailingTaskDto task, string service, LastOutputDto output)
@@ -161,15 +159,13 @@ internal static class ExplanationText
         var (reserved, capacity) = (node.Reserved, node.Capacity);
         yield return $"CPU {Amounts.OfCpus(reserved.NanoCpus)} of {Amounts.OfCpus(capacity.NanoCpus)}";
         yield return $"memory {Amounts.OfBytes(reserved.MemoryBytes)} of {Amounts.OfBytes(capacity.MemoryBytes)}";
-        foreach (var kind in (capacity.GenericResources ?? []).Select(KindOf).Distinct(StringComparer.Ordinal))
+        foreach (var kind in (capacity.GenericResources ?? []).Select(ResourceSyntax.KindOf).Distinct())
             yield return $"{kind} {Units(reserved, kind)} of {Units(capacity, kind)}";
     }
 
-    private static string KindOf(GenericResourceDto resource) =>
-        resource.DiscreteResourceSpec?.Kind ?? resource.NamedResourceSpec?.Kind ?? "";
-
     private static long Units(NodeResourcesDto resources, string kind) => (resources.GenericResources ?? [])
-        .Where(resource => KindOf(resource) == kind).Sum(resource => resource.DiscreteResourceSpec?.Value ?? 1);
+        .Where(resource => ResourceSyntax.KindOf(resource) == kind)
+        .Sum(resource => resource.DiscreteResourceSpec?.Value ?? 1);
 
     private static string Age(Invocation run, DateTimeOffset? since) =>
         since is { } moment ? Ages.Describe(run.Now - moment).ToLowerInvariant() : "";

@@ -24,22 +24,15 @@ internal static class RebalanceCommand
         ],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        run, () => run.Api.RebalanceAsync(RequestOf(run), ct), PlacementClient.ToJson, Write);
+
+    private static RebalanceRequestDto RequestOf(Invocation run) => new()
     {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var request = new RebalanceRequestDto
-        {
-            Services = run.Arguments.Count == 0 ? null : run.Arguments,
-            MaxMoves = run.Count("--max-moves") is { } max ? (int)Math.Min(max, int.MaxValue) : null,
-            DryRun = run.IsOn("--dry-run") ? true : null,
-        };
-        var answer = await run.Api.RebalanceAsync(request, ct);
-        if (isJson)
-            run.Out.WriteLine(JsonText.Indented(PlacementClient.ToJson(answer)));
-        else
-            Write(run, answer);
-        return ExitCode.Ok;
-    }
+        Services = run.Arguments.Count == 0 ? null : run.Arguments,
+        MaxMoves = run.Count("--max-moves") is { } max ? (int)Math.Min(max, int.MaxValue) : null,
+        DryRun = run.IsOn("--dry-run") ? true : null,
+    };
 
     private static void Write(Invocation run, RebalanceDto answer)
     {
@@ -71,6 +64,5 @@ internal static class RebalanceCommand
             : $"{Tasks(moves.Count)} will be moved. Check progress: swarmnet service ps {service}";
     }
 
-    private static string Tasks(int count) =>
-        count == 1 ? "1 task" : string.Create(CultureInfo.InvariantCulture, $"{count} tasks");
+    private static string Tasks(int count) => DecisionText.Count(count, "task");
 }

@@ -6,20 +6,17 @@ namespace Orchestrator.Client.Commands.Secrets;
 internal static class TaskFileInspect
 {
     /// <param name="kind">secrets or configs</param>
-    public static CliCommand Build(ArgumentKind kind)
-    {
-        var word = kind.Word;
-        return new($"{word} inspect", Summary(kind), (run, ct) => InspectRun.ShowAsync(
+    public static CliCommand Build(ArgumentKind kind) => new(
+        $"{kind.Word} inspect", Summary(kind), (run, ct) => InspectRun.ShowAsync(
             run,
             name => NameSearch.WithHintAsync(run, kind, name, (id, token) =>
                 run.Api.InspectFileAsync(kind, id, token), ct),
             file => Write(run, file)))
-        {
-            Examples = [$"swarmnet {word} inspect --pretty my_{word}"],
-            Names = kind,
-            Flags = InspectRun.Flags("{{.Spec.Labels}}"),
-        };
-    }
+    {
+        Examples = [$"swarmnet {kind.Word} inspect --pretty my_{kind.Word}"],
+        Names = kind,
+        Flags = InspectRun.Flags("{{.Spec.Labels}}"),
+    };
 
     private static string Summary(ArgumentKind kind) => kind == TaskFileClient.Secret
         ? "Show the details of secrets, without their data."

@@ -45,10 +45,7 @@ internal static class TaskFileUpdate
             (run, ct) => RollBackAsync(run, kind, ct))
         {
             Examples = [$"swarmnet {word} rollback my_{word}", $"swarmnet {word} rollback --to 2 my_{word}"],
-            Usage = word.ToUpperInvariant(),
-            MinArguments = 1,
-            MaxArguments = 1,
-            Completes = kind,
+            OneName = kind,
             Flags =
             [
                 Flag.Text("--to", $"Version to restore: see swarmnet {word} history", "version"), DryRunFlag,

@@ -10,9 +10,7 @@ internal static class ServiceAccountCommands
         CreateAsync)
     {
         Examples = ["swarmnet service-account create monitor --role viewer"],
-        Usage = "NAME",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "NAME",
         Flags = [Flag.List("--role", "Role to grant: ROLE, ROLE:NAMESPACE or ROLE:* (required)", "role")],
     };
 

@@ -17,19 +17,10 @@ internal static class ServiceNameClient
             ApiQuery.With($"/{Collection}", ("filters", filters)),
             () => ServiceNameJson.Wire.IReadOnlyListServiceNameDto, ct);
 
-    /// <summary>Lists none if the server is older, or if the caller's role does not include service names.</summary>
+    /// <summary>Lists none before version 0.3, or if the caller's role does not include service names.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> ListVisibleServiceNamesAsync(
-        this ApiClient api, string? filters, CancellationToken ct)
-    {
-        try
-        {
-            return await api.ListServiceNamesAsync(filters, ct);
-        }
-        catch (CliException e) when (e.Status is 403 or 404)
-        {
-            return [];
-        }
-    }
+        this ApiClient api, string? filters, CancellationToken ct) =>
+        await OptionalCall.TryAsync(() => api.ListServiceNamesAsync(filters, ct), e => e.Status is 403 or 404) ?? [];
 
     public static Task<ServiceNameDto> GetServiceNameAsync(this ApiClient api, string name, CancellationToken ct) =>
         api.GetAsync(ApiQuery.Path(Collection, name), () => ServiceNameJson.Wire.ServiceNameDto, ct);

@@ -28,11 +28,8 @@ internal static class ServiceNameCommands
 
     public static CliCommand BuildRemove() => new(
         "service-name rm", "Remove service names. Their services keep running.",
-        (run, ct) => BatchRun.EachAsync(run, async name =>
-        {
-            await NameSearch.WithHintAsync(run, ServiceNameClient.Kind, name, run.Api.RemoveServiceNameAsync, ct);
-            run.Out.WriteLine(name);
-        }))
+        (run, ct) => BatchRun.EchoEachAsync(run, name =>
+            NameSearch.WithHintAsync(run, ServiceNameClient.Kind, name, run.Api.RemoveServiceNameAsync, ct)))
     {
         Examples = ["swarmnet service-name rm shop"], Names = ServiceNameClient.Kind,
     };

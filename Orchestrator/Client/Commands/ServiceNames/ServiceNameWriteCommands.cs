@@ -17,9 +17,7 @@ internal static class ServiceNameWriteCommands
             "swarmnet service-name create shop --network front --service blue --service green --port 80:8080",
             "swarmnet service-name create peers --network back --service etcd --headless --publish-not-ready",
         ],
-        Usage = "NAME",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "NAME",
         Flags =
         [
             .. CommonFlags(),
@@ -34,9 +32,7 @@ internal static class ServiceNameWriteCommands
     {
         Examples = ["swarmnet service-name update shop --service-add green --service-rm blue"],
         Completes = ServiceNameClient.Kind,
-        Usage = "NAME",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "NAME",
         Flags =
         [
             .. CommonFlags(),
@@ -81,7 +77,7 @@ internal static class ServiceNameWriteCommands
         {
             Services = ServicesOf(run, stored.Spec.Services ?? []),
             Ports = PortsOf(run, stored.Spec.Ports ?? []),
-            Labels = LabelsOf(run, stored.Spec.Labels),
+            Labels = run.EditLabels(stored.Spec.Labels),
         };
         if (stored.Spec.Ports is [_, ..] && spec is { Ports: [], Headless: false, ExternalName: null or "" })
             run.Error.WriteLine("Warning: without a port map, every port leads to the same port of the tasks");
@@ -120,17 +116,6 @@ internal static class ServiceNameWriteCommands
         return [.. current.ExceptBy(removed.Concat(added.Select(KeyOf)), KeyOf), .. added];
 
         static string KeyOf(ServiceNamePortDto port) => $"{port.Port}/{port.Protocol}";
-    }
-
-    private static IReadOnlyDictionary<string, string>? LabelsOf(
-        Invocation run, IReadOnlyDictionary<string, string>? labels)
-    {
-        var removed = run.List("--label-rm");
-        ListFlag.WarnOfMissing(run, "--label-rm", removed.Where(key => labels?.ContainsKey(key) != true));
-        labels = KeyValues.Without(labels, removed);
-        foreach (var text in run.List("--label-add"))
-            labels = run.Read("--label-add", text, pair => KeyValues.With(labels, pair));
-        return labels;
     }
 
     private static int Report(Invocation run, ServiceNameDto name)

@@ -3,7 +3,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>Helpers for commands on autoscaled services.</summary>
 internal static class AutoscaledService
 {
     /// <summary>Null unless the service is autoscaled.</summary>

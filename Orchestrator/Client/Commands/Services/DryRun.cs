@@ -52,7 +52,6 @@ internal static class DryRun
         foreach (var node in nodes.Take(MaxNodes))
             table.Add(node.Name, node.Tasks.ToString(CultureInfo.InvariantCulture));
         table.WriteTo(output);
-        if (nodes.Count > MaxNodes)
-            output.WriteLine($"and {nodes.Count - MaxNodes} more");
+        DecisionText.WriteMore(output, nodes.Count - MaxNodes);
     }
 }

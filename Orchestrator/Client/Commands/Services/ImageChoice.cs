@@ -22,17 +22,21 @@ internal static class ImageChoice
         if (when == ImageFlags.Changed && !isNewTag)
             container.Image = before;
         var auth = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, container.Image, ct) : null;
-        var resolves = when switch
+        if (await ShouldResolveAsync(run, spec, when, isNamed, isNewTag, ct))
+            await PinAsync(run, spec, isNamed, auth, isNewTag ? null : before, ct);
+        return auth;
+    }
+
+    /// <param name="when">the value of <see cref="ImageFlags.Resolve"/>; null for the default</param>
+    internal static async Task<bool> ShouldResolveAsync(
+        Invocation run, ServiceSpecDto spec, string? when, bool isNamed, bool isNewTag, CancellationToken ct) =>
+        when switch
         {
             null => isNamed && await CanResolveAsync(run, spec, ct),
             ImageFlags.Always => true,
             ImageFlags.Changed => isNewTag,
             _ => false,
         };
-        if (resolves)
-            await PinAsync(run, spec, isNamed, auth, isNewTag ? null : before, ct);
-        return auth;
-    }
 
     /// <summary>A pull policy that avoids registries leaves a tag unresolved, unless the tag was pushed.</summary>
     internal static async Task<bool> CanResolveAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
@@ -41,15 +45,10 @@ internal static class ImageChoice
             return true;
         if (!ImageName.TryParse(spec.Container().Image, out var name) || name.Digest.Length > 0)
             return false;
-        try
-        {
-            var tag = PushedReference.TagOf(name);
-            return (await run.Api.ListPushedImagesAsync(ct)).Any(image => image.Name == tag && image.TaggedAt != null);
-        }
-        catch (CliException e) when (e.Status is 404 or 501)
-        {
-            return false; // an older daemon
-        }
+        var tag = PushedReference.TagOf(name);
+        // Versions before 0.3 have no pushed images.
+        var pushed = await OptionalCall.TryAsync(() => run.Api.ListPushedImagesAsync(ct), e => e.Status is 404 or 501);
+        return pushed is not null && pushed.Any(image => image.Name == tag && image.TaggedAt != null);
     }
 
     /// <param name="isNamed">whether the user specified the image; false resolves the current tag again</param>
@@ -94,8 +93,9 @@ internal static class ImageChoice
         }
     }
 
-    /// <summary>Strips the digest from an image reference.</summary>
     internal static string Tagged(string? image) => TextFormat.Image(image, inFull: false);
+
+    internal static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
 
     private static PlatformDto PlatformOf(ImagePlatformDto platform) => new()
     {
@@ -105,7 +105,7 @@ internal static class ImageChoice
 
     internal static async Task<string> CredentialsAsync(Invocation run, string? image, CancellationToken ct)
     {
-        var registry = ImageName.TryParse(image, out var name) ? name.Registry : null;
+        var registry = RegistryOf(image);
         if (registry is not null && await new CredentialStore(run.Context).FindAsync(registry, ct) is { } found)
             return found.ToHeader();
         run.Error.WriteLine($"Warning: no credentials are stored for {registry ?? image}. Run swarmnet login.");

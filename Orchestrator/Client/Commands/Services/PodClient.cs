@@ -4,7 +4,7 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Client.Commands.Services;
 
-/// <summary>An older daemon ignores the fields and parameters of pods, so the client checks for them first.</summary>
+/// <summary>Versions before 0.3 ignore the fields and parameters of pods, so the client checks first.</summary>
 internal static class PodClient
 {
     private const int PodsFormat = 14;
@@ -30,17 +30,11 @@ internal static class PodClient
                 ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
     }
 
-    public static async Task<FeaturesDto> GetFeaturesAsync(this ApiClient api, CancellationToken ct)
-    {
-        try
-        {
-            return await api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct);
-        }
-        catch (CliException e) when (e.Status is 404 or 501)
-        {
-            return new FeaturesDto(); // an older daemon has no such route
-        }
-    }
+    /// <returns>no features before version 0.3, which lacks the route</returns>
+    public static async Task<FeaturesDto> GetFeaturesAsync(this ApiClient api, CancellationToken ct) =>
+        await OptionalCall.TryAsync(
+            () => api.GetAsync("/swarmnet/v1/features", () => FeatureJson.Wire.FeaturesDto, ct),
+            e => e.Status is 404 or 501) ?? new FeaturesDto();
 
     private static string? FeatureOf(TaskSpecDto? task) => task switch
     {

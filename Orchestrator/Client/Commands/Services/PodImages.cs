@@ -23,23 +23,13 @@ internal static class PodImages
         var when = ImageFlags.WhenToResolve(run);
         foreach (var member in spec.PodContainers())
         {
-            // A spec for this container alone. It has no placement, so the main image still sets the platforms.
-            var view = new ServiceSpecDto
-            {
-                Labels = member.Options, TaskTemplate = new TaskSpecDto { ContainerSpec = member.ContainerSpec },
-            };
+            var view = AsService(member);
             var (container, old) = (view.Container(), before.GetValueOrDefault(member.Name!));
             var isNamed = container.Image != old;
             var isNewTag = old is null || ImageChoice.Tagged(container.Image) != ImageChoice.Tagged(old);
             if (when == ImageFlags.Changed && !isNewTag)
                 container.Image = old;
-            var resolves = when switch
-            {
-                null => isNamed && await ImageChoice.CanResolveAsync(run, view, ct),
-                ImageFlags.Always => true,
-                ImageFlags.Changed => isNewTag,
-                _ => false,
-            };
+            var resolves = await ImageChoice.ShouldResolveAsync(run, view, when, isNamed, isNewTag, ct);
             var ownAuth = RegistryCredentials.HeaderFor(container.Image ?? "", auth ?? "") is [_, ..] own ? own : null;
             if (resolves)
                 await ImageChoice.PinAsync(run, view, isNamed, ownAuth, isNewTag ? null : old, ct);
@@ -53,25 +43,30 @@ internal static class PodImages
     public static async Task<string?> CredentialsAsync(
         Invocation run, ServiceSpecDto spec, PodContainerDto member, CancellationToken ct)
     {
-        var (main, own) = (spec.Container().Image, member.ContainerSpec?.Image);
-        var hasOneRegistry = RegistryOf(main) == RegistryOf(own);
-        if (!hasOneRegistry && RegistryOf(main) is { } registry
-            && await new CredentialStore(run.Context).FindAsync(registry, ct) is { } found)
+        var image = member.ContainerSpec?.Image;
+        var (mainRegistry, registry) = (ImageChoice.RegistryOf(spec.Container().Image), ImageChoice.RegistryOf(image));
+        if (registry != mainRegistry && mainRegistry is not null
+            && await new CredentialStore(run.Context).FindAsync(mainRegistry, ct) is { } found)
         {
             run.Error.WriteLine($"Warning: container {member.Name} gets no credentials: a service stores those of one "
-                + $"registry, and the main image uses {registry}");
+                + $"registry, and the main image uses {mainRegistry}");
             return found.ToHeader();
         }
-        var auth = await ImageChoice.CredentialsAsync(run, own, ct);
+        var auth = await ImageChoice.CredentialsAsync(run, image, ct);
         if (auth == RegistryCredentials.None)
             return null;
-        if (!hasOneRegistry)
+        if (registry != mainRegistry)
             run.Error.WriteLine(
-                $"Warning: the credentials of {RegistryOf(own)} replace any that are stored for the main image");
+                $"Warning: the credentials of {registry} replace any that are stored for the main image");
         return auth;
     }
 
-    private static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
+    /// <summary>
+    /// A spec for this container alone. It shares the container's spec, so that pinning the image changes the pod. It
+    /// has no placement, so the main image still sets the platforms.
+    /// </summary>
+    public static ServiceSpecDto AsService(PodContainerDto container) =>
+        new() { Labels = container.Options, TaskTemplate = new() { ContainerSpec = container.ContainerSpec } };
 
     private static async Task<string?> FindCredentialsAsync(Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {

@@ -30,7 +30,8 @@ internal static class PrettyService
         foreach (var member in spec.TaskTemplate?.Pod?.Containers ?? [])
             WriteMember(text, member);
         WriteRestart(text, spec.TaskTemplate?.RestartPolicy);
-        WriteLogDriver(text, spec.TaskTemplate?.LogDriver);
+        text.Line("Log Driver", spec.TaskTemplate?.LogDriver?.Name);
+        text.Map("Log Options", spec.TaskTemplate?.LogDriver?.Options);
         text.List("Networks", spec.TaskTemplate?.Networks?.Select(
             network => networkOf(network.Target ?? "") + AliasesOf(network)));
         text.Line("Endpoint Mode", spec.EndpointSpec?.Mode);
@@ -187,13 +188,5 @@ internal static class PrettyService
         text.Line("Delay", policy.Delay is { } delay ? DurationSyntax.Format(delay) : null, 1);
         text.Line("Max attempts", policy.MaxAttempts is { } max and > 0 ? Invariantly.Text(max) : null, 1);
         text.Line("Window", policy.Window is { } window and > 0 ? DurationSyntax.Format(window) : null, 1);
-    }
-
-    private static void WriteLogDriver(PrettyText text, DriverDto? driver)
-    {
-        if (driver is null)
-            return;
-        text.Line("Log Driver", driver.Name);
-        text.Map("Log Options", driver.Options);
     }
 }

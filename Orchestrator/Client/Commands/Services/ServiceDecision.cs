@@ -15,10 +15,7 @@ internal static class ServiceDecision
         new($"service {verb}", summary, (run, ct) => RunAsync(run, isBack, ct))
     {
         Examples = [$"swarmnet service {verb} web"],
-        Usage = "SERVICE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = ServiceClient.Kind,
+        OneName = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
 

@@ -8,24 +8,15 @@ internal static class ServiceHistory
         "service history", "List the stored revisions of a service and the changes in each.", RunAsync)
     {
         Examples = ["swarmnet service history web", "swarmnet service rollback --to 3 web"],
-        Usage = "SERVICE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = ServiceClient.Kind,
+        OneName = ServiceClient.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
-    {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var service = await NameSearch.ServiceAsync(run, run.Arguments[0], ct);
-        var revisions = await run.Api.ListRevisionsAsync(service.Id, ct);
-        if (isJson)
-            run.Out.WriteLine(JsonText.Indented(ServiceClient.ToJson(revisions)));
-        else
-            Write(run, revisions);
-        return ExitCode.Ok;
-    }
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        run, () => ReadAsync(run, ct), ServiceClient.ToJson, Write);
+
+    private static async Task<IReadOnlyList<RevisionDto>> ReadAsync(Invocation run, CancellationToken ct) =>
+        await run.Api.ListRevisionsAsync((await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id, ct);
 
     /// <summary>Newest first; each change has a line of its own.</summary>
     private static void Write(Invocation run, IReadOnlyList<RevisionDto> revisions)

@@ -48,7 +48,6 @@ internal static class ServiceListCommand
     ];
 }
 
-/// <summary>Formats a service's mode and replica count.</summary>
 internal static class ServiceText
 {
     public static string Mode(ServiceModeDto? mode) => (mode switch

@@ -8,9 +8,6 @@ internal static class ServiceRemove
         Names = ServiceClient.Kind,
     };
 
-    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async name =>
-    {
-        await NameSearch.WithHintAsync(run, ServiceClient.Kind, name, run.Api.RemoveSingleServiceAsync, ct);
-        run.Out.WriteLine(name);
-    });
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => BatchRun.EchoEachAsync(
+        run, name => NameSearch.WithHintAsync(run, ServiceClient.Kind, name, run.Api.RemoveSingleServiceAsync, ct));
 }

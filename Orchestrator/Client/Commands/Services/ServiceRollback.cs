@@ -6,10 +6,7 @@ internal static class ServiceRollback
         new("service rollback", "Roll a service back to its previous revision or to an earlier one.", RunAsync)
     {
         Examples = ["swarmnet service rollback web", "swarmnet service rollback --to 3 web"],
-        Usage = "SERVICE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = ServiceClient.Kind,
+        OneName = ServiceClient.Kind,
         Flags =
         [
             .. ConvergenceOptions.Flags(),

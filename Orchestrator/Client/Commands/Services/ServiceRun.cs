@@ -8,10 +8,7 @@ internal static class ServiceRun
         new("service run", "Run a job again, and wait for it to finish.", RunAsync)
     {
         Examples = ["swarmnet service run backup", "swarmnet service run -d backup && swarmnet service wait backup"],
-        Usage = "SERVICE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = ServiceClient.Kind,
+        OneName = ServiceClient.Kind,
         Flags = ConvergenceOptions.Flags(),
     };
 

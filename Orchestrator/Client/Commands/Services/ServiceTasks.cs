@@ -21,9 +21,8 @@ internal static class ServiceTasks
     {
         var filters = run.Filters("id", "name", "node", "desired-state", "label").ToList();
         var services = new List<string>();
-        var exitCode =
-            await BatchRun.EachAsync(
-                run, async name => services.Add((await NameSearch.ServiceAsync(run, name, ct)).Id));
+        var exitCode = await BatchRun.EachAsync(
+            run, async name => services.Add((await NameSearch.ServiceAsync(run, name, ct)).Id));
         if (services.Count == 0)
             return exitCode;
         filters.AddRange(services.Select(id => new KeyValuePair<string, string>("service", id)));

@@ -15,10 +15,7 @@ internal static class ServiceUpdate
             "swarmnet service update --env-add DEBUG=1 --env-rm VERBOSE --limit-memory 256m web",
             "swarmnet service update --container log --image busybox:1.37 web",
         ],
-        Usage = "SERVICE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = ServiceClient.Kind,
+        OneName = ServiceClient.Kind,
         Flags =
         [
             .. SpecBuilder.UpdateOptions(), .. ConvergenceOptions.Flags().In(FlagSection.Output),

@@ -13,10 +13,7 @@ internal static class ServiceWait
         + "last failed task.", RunAsync)
     {
         Examples = ["swarmnet service wait migrate", "swarmnet service wait --exit-code --timeout 10m migrate"],
-        Usage = "SERVICE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = ServiceClient.Kind,
+        OneName = ServiceClient.Kind,
         Flags =
         [
             Flag.Switch("--exit-code", "Exit with the job's exit code (default: 0 on success, 1 on failure)"),

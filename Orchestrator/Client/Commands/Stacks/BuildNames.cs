@@ -59,27 +59,14 @@ internal static class BuildNames
 
     private static async Task<HashSet<string>> PrivateTagsAsync(Invocation run, CancellationToken ct)
     {
-        try
-        {
-            return (await run.Api.ListPushedImagesAsync(ct)).Where(image => image.TaggedAt is not null)
-                .Select(image => image.Name).Where(name => PrivateImages.OwnerOf(name) is not null).ToHashSet();
-        }
-        catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status is 403 or 404 or 501)
-        {
-            return [];
-        }
+        // Versions before 0.3 have no pushed images.
+        var images = await OptionalCall.TryAsync(
+            () => run.Api.ListPushedImagesAsync(ct), e => PathClient.IsUnsupported(e) || e.Status is 403 or 404 or 501);
+        return (images ?? []).Where(image => image.TaggedAt is not null)
+            .Select(image => image.Name).Where(name => PrivateImages.OwnerOf(name) is not null).ToHashSet();
     }
 
-    /// <returns>null if the manager has no namespaces</returns>
-    private static async Task<IdentityDto?> IdentityAsync(Invocation run, CancellationToken ct)
-    {
-        try
-        {
-            return await run.Api.GetIdentityAsync(null, null, null, ct);
-        }
-        catch (CliException e) when (PathClient.IsUnsupported(e))
-        {
-            return null;
-        }
-    }
+    /// <returns>null before version 0.3, which has no namespaces</returns>
+    private static Task<IdentityDto?> IdentityAsync(Invocation run, CancellationToken ct) =>
+        OptionalCall.TryAsync(() => run.Api.GetIdentityAsync(null, null, null, ct), PathClient.IsUnsupported);
 }

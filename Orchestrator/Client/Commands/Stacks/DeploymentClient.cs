@@ -14,7 +14,7 @@ internal static class DeploymentClient
     private const int DeploymentFormat = 18;
 
     /// <summary>The Raft index for a deployment's conflict check. Call this before reading the stack.</summary>
-    /// <returns>the <see cref="DeploymentDto.Basis"/>; null while a manager is too old to store deployments</returns>
+    /// <returns>the <see cref="DeploymentDto.Basis"/>; null while a manager is older than version 0.5</returns>
     public static async Task<ulong?> GetDeploymentBasisAsync(this ApiClient api, CancellationToken ct) =>
         await api.GetFeaturesAsync(ct) is { ClusterFormat: >= DeploymentFormat } features ? features.Index : null;
 

@@ -4,7 +4,7 @@ using Orchestrator.Client.Stacks;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Earlier versions ignored <c>container_name</c> and <c>links</c>, and their managers replace tasks for a new alias.
+/// Versions before 0.4 ignore <c>container_name</c> and <c>links</c>, and replace tasks for a new alias.
 /// Existing services get these aliases only after the upgrade, so that an unchanged file restarts nothing.
 /// </summary>
 internal static class LegacyAliases

@@ -74,14 +74,11 @@ internal static class LegacyDeployment
         NamespaceStep space, ServiceStep step, CancellationToken ct)
     {
         var run = space.Existing;
-        try
-        {
-            return (await run.Api.ReviewServiceAsync(step.Wanted, space.IsNew ? space.Name : null, ct)).Warnings;
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, run.Address))
-        {
-            return []; // that version has no plugins
-        }
+        // Versions before 0.3 have no plugins.
+        var review = await OptionalCall.TryAsync(
+            () => run.Api.ReviewServiceAsync(step.Wanted, space.IsNew ? space.Name : null, ct),
+            e => LegacyErrors.IsUnknownRoute(e, run.Address));
+        return review is null ? [] : review.Warnings;
     }
 
     private static async Task<ServiceStep> CompareAsync(

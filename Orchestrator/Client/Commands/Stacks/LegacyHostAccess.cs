@@ -8,8 +8,8 @@ using Orchestrator.Core.Options;
 namespace Orchestrator.Client.Commands.Stacks;
 
 /// <summary>
-/// Omits <c>privileged</c>, <c>devices</c> and <c>pid</c> for services from a version that ignored these keys, while no
-/// node allows them. Applying them would replace running tasks by tasks that cannot be placed.
+/// Omits <c>privileged</c>, <c>devices</c> and <c>pid</c> for services from versions before 0.3, which ignored these
+/// keys, while no node allows them. Applying them would replace running tasks by tasks that cannot be placed.
 /// </summary>
 internal static class LegacyHostAccess
 {
@@ -54,27 +54,13 @@ internal static class LegacyHostAccess
     private static async Task<IReadOnlyList<string>> IgnoredAsync(
         Invocation run, ServiceDto service, string requested, CancellationToken ct)
     {
-        try
-        {
-            return (await run.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct)).Ignored;
-        }
-        catch (CliException e) when (PathClient.IsUnsupported(e))
-        {
-            return await KnowsHostAccessAsync(run, ct) ? [] : requested.Split(',');
-        }
-    }
-
-    /// <summary>Host access and namespaces were added in the same version.</summary>
-    private static async Task<bool> KnowsHostAccessAsync(Invocation run, CancellationToken ct)
-    {
-        try
-        {
-            await run.Api.ListNamespacesAsync(ct);
-            return true;
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
-        {
-            return false;
-        }
+        var response = await OptionalCall.TryAsync(
+            () => run.Api.GetIgnoredHostAccessAsync(service.Id, requested, ct), PathClient.IsUnsupported);
+        if (response is not null)
+            return response.Ignored;
+        // Versions before 0.4 lack that route. Version 0.3 added both host access and namespaces.
+        var namespaces = await OptionalCall.TryAsync(
+            () => run.Api.ListNamespacesAsync(ct), LegacyErrors.IsUnknownRoute);
+        return namespaces is null ? requested.Split(',') : [];
     }
 }

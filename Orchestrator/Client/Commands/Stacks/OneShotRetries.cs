@@ -18,14 +18,10 @@ internal static class OneShotRetries
     {
         if (service.JobStatus is { } job)
             return job is { NextExecution: null, Runs: [.., { Outcome: "failed" }] };
-        try
-        {
-            var tasks = await run.Api.ListTasksAsync([new("service", service.Id), new("_up-to-date", "true")], ct);
-            return tasks.MaxBy(task => task.CreatedAt)?.Status.State is "failed" or "rejected";
-        }
-        catch (CliException e) when (e.Status == 403)
-        {
-            return false; // a custom role can deploy without reading tasks
-        }
+        // A custom role can deploy without reading tasks.
+        var tasks = await OptionalCall.TryAsync(
+            () => run.Api.ListTasksAsync([new("service", service.Id), new("_up-to-date", "true")], ct),
+            e => e.Status == 403);
+        return tasks?.MaxBy(task => task.CreatedAt)?.Status.State is "failed" or "rejected";
     }
 }

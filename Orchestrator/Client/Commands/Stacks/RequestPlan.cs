@@ -84,7 +84,8 @@ internal static class RequestPlan
                     + "validated one by one, and a refusal may leave a partial deployment.");
             return plan;
         }
-        // A role that only writes secrets or removes services needs no permission to plan or update services.
+        // Versions before 0.4 lack the route. A role that only writes secrets or removes services needs no
+        // permission to plan or update services.
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, run.Address) || e.Status == 403)
         {
             return null;

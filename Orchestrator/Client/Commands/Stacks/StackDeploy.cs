@@ -21,10 +21,7 @@ internal static class StackDeploy
             "swarmnet stack deploy --dry-run shop", "swarmnet stack deploy --build shop",
             "swarmnet stack deploy -c manifests/ shop", "helm template shop ./chart | swarmnet stack deploy -c - shop",
         ],
-        Usage = "STACK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = StackNames.Kind,
+        OneName = StackNames.Kind,
         Flags =
         [
             ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,
@@ -39,10 +36,7 @@ internal static class StackDeploy
         "stack diff", "Show what a deployment would change; exit code 7 if there are changes, otherwise 0.", DiffAsync)
     {
         Examples = ["swarmnet stack diff shop", "swarmnet stack diff -c compose.yml --prune shop"],
-        Usage = "STACK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = StackNames.Kind,
+        OneName = StackNames.Kind,
         Flags =
         [
             ComposeFiles.FileFlag, ComposeFiles.EnvironmentFlag, ComposeFiles.ProfileFlag, PruneFlag,

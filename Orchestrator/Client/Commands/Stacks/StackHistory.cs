@@ -10,14 +10,11 @@ internal static class StackHistory
         "stack history", "List the stored deployments of a stack and the changes in each.", RunAsync)
     {
         Examples = ["swarmnet stack history shop", "swarmnet stack rollback --to 3 shop"],
-        Usage = "STACK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = StackNames.Kind,
+        OneName = StackNames.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
-    /// <summary>Sends a request about the history of the command's stack, and explains why there is none.</summary>
+    /// <summary>Sends a request about the command's stack history, which versions before 0.4 lack.</summary>
     public static async Task<T> ReadAsync<T>(Invocation run, Func<string, Task<T>> read)
     {
         var stack = StackNames.Check(run.Arguments[0]);
@@ -36,16 +33,9 @@ internal static class StackHistory
         }
     }
 
-    private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
-    {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var revisions = await ReadAsync(run, stack => run.Api.ListStackRevisionsAsync(stack, ct));
-        if (isJson)
-            run.Out.WriteLine(JsonText.Indented(StackHistoryClient.ToJson(revisions)));
-        else
-            Write(run, revisions);
-        return ExitCode.Ok;
-    }
+    private static Task<int> RunAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        run, () => ReadAsync(run, stack => run.Api.ListStackRevisionsAsync(stack, ct)), StackHistoryClient.ToJson,
+        Write);
 
     private static void Write(Invocation run, IReadOnlyList<StackRevisionDto> revisions)
     {

@@ -4,7 +4,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
-/// <summary>API calls for the revisions of stacks.</summary>
 internal static class StackHistoryClient
 {
     public static Task<IReadOnlyList<StackRevisionDto>> ListStackRevisionsAsync(

@@ -24,8 +24,7 @@ internal static class StackImages
     }
 
     /// <summary>Writes the resolved images into the desired spec.</summary>
-    public static async Task<ServiceStep> ChooseAsync(
-        Invocation run, ServiceStep step, CancellationToken ct)
+    public static async Task<ServiceStep> ChooseAsync(Invocation run, ServiceStep step, CancellationToken ct)
     {
         var before = step.Before?.Spec.TaskTemplate;
         var (registry, auth) = run.IsOn(ImageFlags.WithAuth) ? await CredentialsAsync(run, step.Wanted, ct) : default;
@@ -36,7 +35,8 @@ internal static class StackImages
         foreach (var container in step.Wanted.TaskTemplate?.Pod?.Containers ?? [])
         {
             var old = before?.Pod?.Containers?.FirstOrDefault(item => item.Name == container.Name);
-            await PinAsync(AsService(container), old is null ? null : AsService(old).TaskTemplate, when);
+            var oldTask = old is null ? null : PodImages.AsService(old).TaskTemplate;
+            await PinAsync(PodImages.AsService(container), oldTask, when);
         }
         return step with { RegistryAuth = auth };
 
@@ -59,15 +59,11 @@ internal static class StackImages
         }
     }
 
-    /// <summary>Shares the container's spec, so that pinning the image changes the pod.</summary>
-    private static ServiceSpecDto AsService(PodContainerDto container) =>
-        new() { Labels = container.Options, TaskTemplate = new() { ContainerSpec = container.ContainerSpec } };
-
     /// <summary>A service stores one credential: that of its first image whose registry has one.</summary>
     private static async Task<(string? Registry, string? Auth)> CredentialsAsync(
         Invocation run, ServiceSpecDto spec, CancellationToken ct)
     {
-        var registries = spec.TaskTemplate.Containers().Select(container => RegistryOf(container.Image))
+        var registries = spec.TaskTemplate.Containers().Select(container => ImageChoice.RegistryOf(container.Image))
             .OfType<string>().Distinct().ToList();
         var found = new List<(string Registry, string Auth)>();
         foreach (var registry in registries.Count > 1 ? registries : [])
@@ -77,8 +73,8 @@ internal static class StackImages
             run.Error.WriteLine($"Warning: service {spec.Name} gets the credentials for {found[0].Registry} only, not "
                 + $"those for {found[1].Registry}: a service stores the credentials of one registry");
         var image = spec.Container().Image;
-        return found.Count > 0 ? found[0] : (RegistryOf(image), await ImageChoice.CredentialsAsync(run, image, ct));
+        if (found.Count > 0)
+            return found[0];
+        return (ImageChoice.RegistryOf(image), await ImageChoice.CredentialsAsync(run, image, ct));
     }
-
-    private static string? RegistryOf(string? image) => ImageName.TryParse(image, out var name) ? name.Registry : null;
 }

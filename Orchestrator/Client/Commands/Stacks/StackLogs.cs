@@ -9,10 +9,7 @@ internal static class StackLogs
         new("stack logs", "Show the logs of all services of a stack, in chronological order.", RunAsync)
     {
         Examples = ["swarmnet stack logs --follow shop", "swarmnet stack logs --since 10m --grep error shop"],
-        Usage = "STACK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = StackNames.Kind,
+        OneName = StackNames.Kind,
         Flags = [.. LogView.Flags()],
     };
 

@@ -139,6 +139,7 @@ internal static class StackPaths
         {
             bound = await bind(request);
         }
+        // Versions before 0.4 bind no paths.
         catch (CliException e) when (PathClient.IsUnsupported(e) || e.Status == 403)
         {
             var first = paths.Keys.Concat(steps.AbsolutePaths.Keys).First();

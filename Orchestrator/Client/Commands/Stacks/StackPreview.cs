@@ -40,6 +40,7 @@ internal static class StackPreview
         if (conflicts[true].Any())
             throw ComposeFiles.Refusal(ExitCode.NotFound, [.. conflicts[true]], plan.IsFromManifests);
         await BackupConflicts.CheckAsync(run, plan, state, steps, ct);
+        // Versions before 0.4 ignore the label.
         if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
             && await run.Api.GetFeaturesAsync(ct) is not { Format: >= PullSecretsFormat })
             run.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "

@@ -27,7 +27,7 @@ internal static class StackRecording
         }
         catch (CliException e) when (PathClient.IsUnsupported(e))
         {
-            // "stack history" reports the older manager.
+            // Versions before 0.4 keep no history, which "stack history" reports.
         }
         catch (CliException e) when (e.Status is >= 400 and < 500)
         {

@@ -34,7 +34,7 @@ internal sealed class StackRequests
             .ToLookup(pair => pair.First.Before is null);
         var replaced = Steps.ReplacedWriters();
         Add(Steps.Networks.Select(CreateNetwork));
-        // An older manager cannot preview new names. If it refuses one, nothing that runs has changed yet.
+        // Version 0.3 cannot preview new names. If it refuses one, nothing that runs has changed yet.
         Add(names[true].Select(pair => WriteName(pair.First, pair.Second.Place)));
         Add(_secrets.Writes(space.Plan.Secrets));
         Add(_configs.Writes(space.Plan.Configs));

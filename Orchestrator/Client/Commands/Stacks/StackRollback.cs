@@ -12,10 +12,7 @@ internal static class StackRollback
         + "earlier one; volumes keep their data.", RunAsync)
     {
         Examples = ["swarmnet stack rollback shop", "swarmnet stack rollback --to 3 shop"],
-        Usage = "STACK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = StackNames.Kind,
+        OneName = StackNames.Kind,
         Flags =
         [
             .. ConvergenceOptions.Flags(),

@@ -8,10 +8,7 @@ internal static class StackServices
     public static CliCommand Build() => new("stack services", "List the services of a stack.", RunAsync)
     {
         Examples = ["swarmnet stack services shop", "swarmnet stack services --filter name=shop_web shop"],
-        Usage = "STACK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = StackNames.Kind,
+        OneName = StackNames.Kind,
         Flags = [Flag.Filter("id, label, mode, name"), Flag.Format(), Flag.Quiet(), Flag.NoTrunc()],
     };
 

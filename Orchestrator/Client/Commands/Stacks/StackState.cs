@@ -66,46 +66,30 @@ internal sealed record StackState
         Gateway = await RouteClient.GatewayPortsAsync(run, ct),
     };
 
-    /// <param name="other">scoped to an existing namespace</param>
-    public static async Task<StackState> OfNewNamespaceAsync(Invocation other, CancellationToken ct)
+    /// <param name="run">scoped to an existing namespace</param>
+    public static async Task<StackState> OfNewNamespaceAsync(Invocation run, CancellationToken ct)
     {
-        await RequireNamesAsync(other, ct);
-        return new StackState { Gateway = await RouteClient.GatewayPortsAsync(other, ct) };
+        await RequireNamesAsync(run, ct);
+        return new StackState { Gateway = await RouteClient.GatewayPortsAsync(run, ct) };
     }
 
     public async Task<StackState> CompareSecretsAsync(Invocation run, StackPlan plan, CancellationToken ct) =>
         this with { ChangedSecrets = await ChangedSecretsAsync(run, plan.Secrets, Secrets, ct) };
 
-    /// <summary>None if the daemon is too old for service names.</summary>
+    /// <summary>None before version 0.3, which has no service names.</summary>
     public static async Task<IReadOnlyList<ServiceNameDto>> AnyNamesAsync(
-        Invocation run, string? filters, CancellationToken ct)
-    {
-        try
-        {
-            return await run.Api.ListVisibleServiceNamesAsync(filters, ct);
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e, run.Address))
-        {
-            return [];
-        }
-    }
+        Invocation run, string? filters, CancellationToken ct) => await OptionalCall.TryAsync(
+        () => run.Api.ListVisibleServiceNamesAsync(filters, ct),
+        e => LegacyErrors.IsUnknownRoute(e, run.Address)) ?? [];
 
     public static CliException TooOld(Invocation run) => new(
         ExitCode.Failed, "the daemon is too old for manifests, pods and service names", $"at {run.Address}",
         "Upgrade swarmnet on all nodes.");
 
-    /// <summary>A daemon without this route would also ignore the pod of a service.</summary>
-    private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation run, CancellationToken ct)
-    {
-        try
-        {
-            return await run.Api.ListServiceNamesAsync(null, ct);
-        }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
-        {
-            throw TooOld(run);
-        }
-    }
+    /// <summary>Versions before 0.3 lack this route, and would also ignore the pod of a service.</summary>
+    private static async Task<IReadOnlyList<ServiceNameDto>> RequireNamesAsync(Invocation run, CancellationToken ct) =>
+        await OptionalCall.TryAsync(() => run.Api.ListServiceNamesAsync(null, ct), LegacyErrors.IsUnknownRoute)
+        ?? throw TooOld(run);
 
     private static async Task<IReadOnlyList<TaskFileDto>> FilesAsync(
         Invocation run, ArgumentKind kind, ImmutableArray<PlannedFile> planned, CancellationToken ct) =>

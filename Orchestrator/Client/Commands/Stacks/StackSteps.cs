@@ -251,7 +251,7 @@ internal sealed record ServiceStep(ServiceSpecDto Wanted, ServiceDto? Before)
     /// <summary>The planned placement of a new service's tasks; null if the managers returned none.</summary>
     public PlacementPlanDto? Placement { get; init; }
 
-    /// <summary>An older manager's refusal of the preview, which other changes of the stack may resolve.</summary>
+    /// <summary>A preview error before version 0.4, which other changes of the stack may resolve.</summary>
     public string? InTheWay { get; init; }
 
     public IReadOnlyList<string> Warnings { get; init; } = [];

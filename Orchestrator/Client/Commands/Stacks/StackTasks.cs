@@ -8,10 +8,7 @@ internal static class StackTasks
         "stack ps", "List the tasks of a stack, with the reason if a task is not running.", RunAsync)
     {
         Examples = ["swarmnet stack ps shop", "swarmnet stack ps --filter desired-state=running shop"],
-        Usage = "STACK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = StackNames.Kind,
+        OneName = StackNames.Kind,
         Flags =
         [
             Flag.Filter("id, name, node, desired-state"), Flag.Format(), Flag.NoResolve(), Flag.NoTrunc(),

@@ -20,7 +20,7 @@ internal sealed class TargetNamespaces(Invocation run, string current, IReadOnly
         }
         catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
         {
-            throw StackState.TooOld(run);
+            throw StackState.TooOld(run); // versions before 0.3 have no namespaces
         }
     }
 

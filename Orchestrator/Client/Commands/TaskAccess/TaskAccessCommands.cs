@@ -2,7 +2,6 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Client.Commands.TaskAccess;
 
-/// <summary>The commands that access a running task.</summary>
 internal static class TaskAccessCommands
 {
     public static CommandEntry[] Entries =>

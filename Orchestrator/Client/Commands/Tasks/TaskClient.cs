@@ -3,7 +3,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Tasks;
 
-/// <summary>API calls for tasks.</summary>
 internal static class TaskClient
 {
     public static Task<IReadOnlyList<TaskDto>> ListTasksAsync(

@@ -46,6 +46,7 @@ internal static class TopCommand
         ],
     };
 
+    /// <summary>Each round takes a sample, and shows the rates since the previous one.</summary>
     private static async Task<int> RunAsync(Invocation run, CancellationToken ct)
     {
         var subject = SubjectOf(run);
@@ -103,18 +104,9 @@ internal static class TopCommand
         return subject;
     }
 
-    /// <summary>An older daemon has no such route.</summary>
-    private static async Task<TrafficDto> TrafficOrNoneAsync(ClusterUsage usage, CancellationToken ct)
-    {
-        try
-        {
-            return await usage.ReadTrafficAsync(ct);
-        }
-        catch (CliException e) when (e.Status == 404)
-        {
-            return new TrafficDto();
-        }
-    }
+    /// <summary>Versions before 0.3 have no such route.</summary>
+    private static async Task<TrafficDto> TrafficOrNoneAsync(ClusterUsage usage, CancellationToken ct) =>
+        await OptionalCall.TryAsync(() => usage.ReadTrafficAsync(ct), e => e.Status == 404) ?? new TrafficDto();
 
     /// <summary>The table has the columns for requests only if a service uses the proxy.</summary>
     private static ListView<UsageRow> UsageView(string subject, TrafficDto traffic)

@@ -37,7 +37,7 @@ internal static class UsageHistoryClient
             return await api.GetAsync(
                 ApiQuery.With(path, ("period", period is { } seconds ? Invariantly.Text(seconds) : null)), type, ct);
         }
-        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e))
+        catch (CliException e) when (LegacyErrors.IsUnknownRoute(e)) // before version 0.3
         {
             throw new CliException(
                 ExitCode.Failed, "the daemon is too old to keep a usage history", e.Where, "Upgrade the daemon.");

@@ -17,10 +17,7 @@ internal static class UsageHistoryCommands
             (await NameSearch.ServiceAsync(run, run.Arguments[0], ct)).Id, period, ct)))
     {
         Examples = ["swarmnet service usage web", "swarmnet service usage --period 7d --format json web"],
-        Usage = "SERVICE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = ServiceClient.Kind,
+        OneName = ServiceClient.Kind,
         Flags = [PeriodFlag.Of("1h"), Flag.Format("table or json")],
     };
 
@@ -30,28 +27,20 @@ internal static class UsageHistoryCommands
             (await NameSearch.NodeAsync(run, run.Arguments[0], ct)).Id, period, ct)))
     {
         Examples = ["swarmnet node usage self", "swarmnet node usage --period 24h host2"],
-        Usage = "NODE",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = NodeClient.Kind,
+        OneName = NodeClient.Kind,
         Flags = [PeriodFlag.Of("1h"), Flag.Format("table or json")],
     };
 
-    private static async Task<int> RunAsync(Invocation run, Func<ulong?, Task<UsageHistoryDto>> read)
-    {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var history = await read(PeriodFlag.Read(run));
-        if (isJson)
-            run.Out.WriteLine(JsonText.Indented(UsageHistoryClient.ToJson(history)));
-        else if (history.Tasks.All(value => value is null))
-            run.Out.WriteLine("No usage was recorded in this period.");
-        else
-            Write(run, history);
-        return ExitCode.Ok;
-    }
+    private static Task<int> RunAsync(Invocation run, Func<ulong?, Task<UsageHistoryDto>> read) =>
+        ListOutput.TableOrJsonAsync(run, () => read(PeriodFlag.Read(run)), UsageHistoryClient.ToJson, Write);
 
     private static void Write(Invocation run, UsageHistoryDto history)
     {
+        if (history.Tasks.All(value => value is null))
+        {
+            run.Out.WriteLine("No usage was recorded in this period.");
+            return;
+        }
         var table = new TextTable();
         table.Add("METRIC", "LAST", "AVERAGE", "MAX", "OVER TIME");
         Add("CPU (cores)", history.Cpu, Number);
@@ -71,8 +60,7 @@ internal static class UsageHistoryCommands
         foreach (var mark in marks.Reverse().Take(MaxMarks))
             changes.Add(Ages.Ago(mark.Time, run.Now), string.Join(", ", ChangesOf(mark)));
         changes.WriteTo(run.Out);
-        if (marks.Count > MaxMarks)
-            run.Out.WriteLine($"and {marks.Count - MaxMarks} more");
+        DecisionText.WriteMore(run.Out, marks.Count - MaxMarks);
 
         void Add(string name, IReadOnlyList<double?>? values, Func<double, string> text)
         {

@@ -7,36 +7,23 @@ internal static class PathClient
 {
     private const string Collection = "/swarmnet/v1/paths";
 
-    /// <summary>Within a namespace, an unknown route has no status.</summary>
+    /// <summary>Whether a manager lacks a route or feature. In a namespace, an unknown route has no status.</summary>
     public static bool IsUnsupported(CliException error) => LegacyErrors.IsUnknownRoute(error)
         || error is { Code: ErrorCodes.UpgradeRequired } or { Status: null, ExitCode: ExitCode.Failed };
 
-    /// <returns>none if the manager is too old</returns>
-    public static async Task<BoundPathsDto> ListPathsAsync(this ApiClient api, CancellationToken ct)
-    {
-        try
-        {
-            return await api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct);
-        }
-        catch (CliException e) when (IsUnsupported(e))
-        {
-            return new BoundPathsDto();
-        }
-    }
+    /// <returns>none before version 0.4</returns>
+    public static async Task<BoundPathsDto> ListPathsAsync(this ApiClient api, CancellationToken ct) =>
+        await OptionalCall.TryAsync(
+            () => api.GetAsync(Collection, () => PathJson.Wire.BoundPathsDto, ct), IsUnsupported) ?? new();
 
     /// <returns>empty if the caller may not mount the paths, or before version 0.5</returns>
     public static async Task<PathNodesDto> FindPathsAsync(
         this ApiClient api, IEnumerable<string> paths, CancellationToken ct)
     {
-        try
-        {
-            var query = ApiQuery.With($"{Collection}/nodes", [.. paths.Select(path => ("path", (string?)path))]);
-            return await api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct);
-        }
-        catch (CliException e) when (IsUnsupported(e) || e.Status == 403)
-        {
-            return new();
-        }
+        var query = ApiQuery.With($"{Collection}/nodes", [.. paths.Select(path => ("path", (string?)path))]);
+        return await OptionalCall.TryAsync(
+            () => api.GetAsync(query, () => PathJson.Wire.PathNodesDto, ct),
+            e => IsUnsupported(e) || e.Status == 403) ?? new();
     }
 
     public static Task<BoundPathsDto> BindPathsAsync(
@@ -66,7 +53,7 @@ internal static class PathClient
         }
         catch (CliException)
         {
-            return []; // older managers bind no paths, and the node command reports all other errors
+            return []; // versions before 0.4 bind no paths, and the node command reports all other errors
         }
     }
 }

@@ -9,17 +9,8 @@ internal static class VolumeCalls
     public static async Task<IReadOnlyList<VolumeCopyDto>> CopiesAsync(
         ApiClient api, string name, CancellationToken ct) => (await FindAsync(api, name, ct))?.Copies ?? [];
 
-    public static async Task<ClusterVolumeDto?> FindAsync(ApiClient api, string name, CancellationToken ct)
-    {
-        try
-        {
-            return await api.GetVolumeAsync(name, ct);
-        }
-        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public static Task<ClusterVolumeDto?> FindAsync(ApiClient api, string name, CancellationToken ct) =>
+        OptionalCall.TryAsync(() => api.GetVolumeAsync(name, ct), e => e.ExitCode == ExitCode.NotFound);
 
     /// <param name="copies">copies that are stale or about to become stale</param>
     public static string OlderNodeWarnings(IEnumerable<VolumeCopyDto> copies) => string.Concat(

@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary><c>volume rm</c>, <c>volume prune</c> and <c>volume reset</c>.</summary>
 internal static class VolumeChanges
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -37,7 +36,7 @@ internal static class VolumeChanges
 
     public static CliCommand BuildReset() => new(
         "volume reset", "Unbind volumes from their nodes, so that tasks start on empty ones. No data is deleted.",
-        (run, ct) => BatchRun.EachAsync(run, name => name is ['/' or '.', ..]
+        (run, ct) => BatchRun.EchoEachAsync(run, name => name is ['/' or '.', ..]
             ? ResetPathAsync(run, name, ct)
             : ResetAsync(run, name, ct)))
     {
@@ -62,7 +61,6 @@ internal static class VolumeChanges
             run.Error.WriteLine($"Docker volume {copy.EngineName} on node {copy.Node} is "
                 + (IsStale(copy) || copy.State == VolumeCopyDto.Removing ? "no longer used" : "current"));
         run.Error.Write(VolumeCalls.OlderNodeWarnings(copies.Where(IsStale)));
-        run.Out.WriteLine(name);
     }
 
     private static async Task ResetPathAsync(Invocation run, string path, CancellationToken ct)
@@ -72,7 +70,6 @@ internal static class VolumeChanges
         var bound = await run.Api.ResetPathAsync(Path.GetFullPath(path, run.Context.Folder), run.Text("--node"), ct);
         foreach (var item in bound.Paths)
             run.Error.WriteLine($"Path {item.Source} of service {item.Service} is bound to node {item.Node}");
-        run.Out.WriteLine(path);
     }
 
     private static async Task<int> PruneAsync(Invocation run, CancellationToken ct)
@@ -121,7 +118,7 @@ internal static class VolumeChanges
             .Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && run.IsOn("--force"))
             return;
-        // An older manager has no incomplete copies, and would ignore the selection.
+        // Versions before 0.3 have no incomplete copies.
         if (targets.Count == 0 && incomplete is not null)
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");

@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary>API calls for volumes.</summary>
 internal static class VolumeClient
 {
     private const string Collection = "swarmnet/v1/volumes";

@@ -3,7 +3,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary><c>volume ls</c> and <c>volume inspect</c>.</summary>
 internal static class VolumeListing
 {
     private static readonly string[] Shown = ["Name", "Node", "NodeState", "State", "UsedBy", "EngineName"];

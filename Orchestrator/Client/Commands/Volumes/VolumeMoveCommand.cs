@@ -1,6 +1,5 @@
 namespace Orchestrator.Client.Commands.Volumes;
 
-/// <summary><c>volume move</c>.</summary>
 internal static class VolumeMoveCommand
 {
     public static CliCommand Build() => new(

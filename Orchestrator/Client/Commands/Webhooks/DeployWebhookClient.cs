@@ -2,7 +2,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
-/// <summary>API calls for deploy webhooks.</summary>
 internal static class DeployWebhookClient
 {
     /// <param name="serviceId">null: all services</param>

@@ -38,7 +38,7 @@ internal static class DeployWebhookCommand
             ListOutput.WarnOfUnusedFlags(run);
         if (removes)
             return run.Arguments.Count > 0
-                ? RemoveAsync(run, ct)
+                ? BatchRun.EchoEachAsync(run, id => run.Api.RemoveDeployWebhookAsync(id, ct))
                 : throw CliException.Usage(
                     "--rm requires a webhook id", InCommand, "List ids: swarmnet service webhook --ls");
         if (run.Arguments.Count > 1 || (run.Arguments.Count == 0 && !lists))
@@ -68,12 +68,6 @@ internal static class DeployWebhookCommand
         new ListView<ServiceHookDto>(Columns(run.Now), Shown).Write(run, hooks, hook => hook.Id);
         return ExitCode.Ok;
     }
-
-    private static Task<int> RemoveAsync(Invocation run, CancellationToken ct) => BatchRun.EachAsync(run, async id =>
-    {
-        await run.Api.RemoveDeployWebhookAsync(id, ct);
-        run.Out.WriteLine(id);
-    });
 
     private static Column<ServiceHookDto>[] Columns(DateTimeOffset now) =>
     [

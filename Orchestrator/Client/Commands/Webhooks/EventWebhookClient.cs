@@ -4,7 +4,6 @@ using Orchestrator.Client.Transport;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
-/// <summary>API calls for event webhooks.</summary>
 internal static class EventWebhookClient
 {
     public static ArgumentKind Kind { get; } = new("webhook", async (api, ct) =>

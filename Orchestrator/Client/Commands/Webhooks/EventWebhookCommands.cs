@@ -2,7 +2,6 @@ using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
-/// <summary><c>webhook inspect</c> and <c>webhook rm</c>.</summary>
 internal static class EventWebhookCommands
 {
     public static CliCommand BuildInspect() => new(
@@ -18,11 +17,8 @@ internal static class EventWebhookCommands
     };
 
     public static CliCommand BuildRemove() => new("webhook rm", "Remove event webhooks.", (run, ct) =>
-        BatchRun.EachAsync(run, async name =>
-        {
-            await NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, run.Api.RemoveEventWebhookAsync, ct);
-            run.Out.WriteLine(name);
-        }))
+        BatchRun.EchoEachAsync(run, name =>
+            NameSearch.WithHintAsync(run, EventWebhookClient.Kind, name, run.Api.RemoveEventWebhookAsync, ct)))
     {
         Examples = ["swarmnet webhook rm alarm"],
         Names = EventWebhookClient.Kind,

@@ -18,9 +18,7 @@ internal static class EventWebhookCreate
             "swarmnet webhook create --url https://HOST/PATH --payload slack --event 'problem.*' chat",
             "swarmnet webhook create --url https://HOST/PATH --heartbeat 1m monitor",
         ],
-        Usage = "NAME",
-        MinArguments = 1,
-        MaxArguments = 1,
+        OneArgument = "NAME",
         Flags =
         [
             Flag.Text(

@@ -10,10 +10,7 @@ internal static class EventWebhookDeliveries
         "webhook deliveries", "Show the delivery status of a webhook's recent events.", ShowAsync)
     {
         Examples = ["swarmnet webhook deliveries alarm"],
-        Usage = "WEBHOOK",
-        MinArguments = 1,
-        MaxArguments = 1,
-        Completes = EventWebhookClient.Kind,
+        OneName = EventWebhookClient.Kind,
         Flags = [Flag.Format("table or json")],
     };
 
@@ -28,17 +25,10 @@ internal static class EventWebhookDeliveries
         Flags = [Flag.Text("--from", "Resend the event at this cursor and all later events", "cursor")],
     };
 
-    private static async Task<int> ShowAsync(Invocation run, CancellationToken ct)
-    {
-        var isJson = run.Choice("--format", "table", "json") == "json";
-        var all = await NameSearch.WithHintAsync(
-            run, EventWebhookClient.Kind, run.Arguments[0], run.Api.ListDeliveriesAsync, ct);
-        if (isJson)
-            run.Out.WriteLine(JsonText.Indented(EventWebhookClient.ToJson(all)));
-        else
-            Write(run, all);
-        return ExitCode.Ok;
-    }
+    private static Task<int> ShowAsync(Invocation run, CancellationToken ct) => ListOutput.TableOrJsonAsync(
+        run,
+        () => NameSearch.WithHintAsync(run, EventWebhookClient.Kind, run.Arguments[0], run.Api.ListDeliveriesAsync, ct),
+        EventWebhookClient.ToJson, Write);
 
     private static void Write(Invocation run, IReadOnlyList<HookDeliveryDto> all)
     {

@@ -16,8 +16,7 @@ internal static class EventWebhookListCommand
     {
         var hooks = (await run.Api.ListEventWebhooksAsync(ct))
             .OrderBy(hook => hook.Spec.Name, NaturalOrder.Instance).ToList();
-        new ListView<HookDto>(Columns(run.Now), DefaultColumns)
-            .Write(run, hooks, hook => hook.Id);
+        new ListView<HookDto>(Columns(run.Now), DefaultColumns).Write(run, hooks, hook => hook.Id);
         return ExitCode.Ok;
     }
 

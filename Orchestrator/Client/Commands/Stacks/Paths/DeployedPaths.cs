@@ -39,16 +39,11 @@ internal sealed class DeployedPaths(
     {
         var bindings = await run.Api.ListPathsAsync(ct);
         var services = await run.Api.ListServicesAsync(StackNames.FilterJson(stack), withStatus: false, ct);
-        IReadOnlyList<ClusterVolumeDto> volumes = [];
-        try
-        {
-            if (bindings.AcceptsUploads)
-                volumes = await run.Api.ListVolumesAsync(null, ct);
-        }
-        catch (CliException e) when (e.Status == 403)
-        {
-            // A custom role sees only the volumes that its services mount.
-        }
+        // A custom role sees only the volumes that its services mount.
+        var listed = bindings.AcceptsUploads
+            ? await OptionalCall.TryAsync(() => run.Api.ListVolumesAsync(null, ct), e => e.Status == 403)
+            : null;
+        var volumes = listed ?? [];
         return new(stack, bindings, [.. services.Select(item => item.Spec)], volumes.Select(volume => volume.Name));
     }
 

@@ -54,7 +54,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             _roots.Add(new PathRoot(plan.Name, name, Read(name), Volume: null));
         _mounts.AddRange(uses.SelectMany(MountsFor));
         foreach (var group in _mounts.GroupBy(mount => mount.Root))
-            if (SecretFor(group.Key, [.. group], _mounts) is { } secret)
+            if (SecretFor(group.Key, [.. group]) is { } secret)
                 _secrets[group.Key] = secret;
         return this;
     }
@@ -71,7 +71,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         foreach (var use in uses)
             use.Container.Mounts = [.. use.Container.Mounts!.Where(mount => !ReferenceEquals(mount, use.Mount))];
         foreach (var mount in _mounts)
-            mount.AddToContainer(_secrets.GetValueOrDefault(mount.Root)?.Name, OwnerOf(mount, _mounts));
+            mount.AddToContainer(_secrets.GetValueOrDefault(mount.Root)?.Name, OwnerOf(mount));
         var sources = uses.Select(use => use.Source).ToHashSet();
         return plan with
         {
@@ -165,8 +165,8 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     /// <summary>A folder also shows the volumes of the paths inside it.</summary>
     private IEnumerable<PathMount> MountsFor(PathUse use)
     {
-        var own = VolumeAround(use.Name) ?? _roots.First(root => root.Name == use.Name);
-        yield return new PathMount(use, own, use.Target, PathNames.Within(own.Name, use.Name)!);
+        var outer = VolumeAround(use.Name) ?? _roots.First(root => root.Name == use.Name);
+        yield return new PathMount(use, outer, use.Target, PathNames.Within(outer.Name, use.Name)!);
         var covered = use.Container.Mounts!.Select(mount => mount.Target!.TrimEnd('/'))
             .Where(target => PathNames.Within(use.Target, target) is { Length: > 0 }).ToList();
         foreach (var (root, relative) in VolumesInside(use.Name))
@@ -177,8 +177,12 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
         }
     }
 
+    /// <summary>
+    /// Plans the upload of a path. An earlier upload stays if there are no local files. A volume that started without
+    /// an upload never gets one. Otherwise the local files are packed into a new secret.
+    /// </summary>
     /// <returns>null if the path has no upload</returns>
-    private PlannedFile? SecretFor(PathRoot root, List<PathMount> own, List<PathMount> all)
+    private PlannedFile? SecretFor(PathRoot root, List<PathMount> own)
     {
         var (name, tree, place) = (root.Name, root.Tree, own[0].Use.Service.Place);
         var secret = PathNames.ObjectOf(plan.Name, name);
@@ -193,7 +197,7 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
             ReportUnseededVolume(root, place);
             return null;
         }
-        own.ForEach(mount => mount.AddMountPoints(all));
+        own.ForEach(mount => mount.AddMountPoints(_mounts));
         if (tree.Pack() is { } bundle)
         {
             if (root.Volume is null && !tree.HasFiles && earlier is null)
@@ -245,11 +249,11 @@ internal sealed class PathUploads(Invocation run, StackPlan plan, DeployedPaths 
     }
 
     /// <summary>The first uploader's ids are kept, so that another user's checkout replaces no task.</summary>
-    private FileTargetDto OwnerOf(PathMount mount, List<PathMount> all)
+    private FileTargetDto OwnerOf(PathMount mount)
     {
         var users = mount.Root.Volume is null
             ? [mount]
-            : all.FindAll(other => other.Root == mount.Root && !other.Use.Mount.ReadOnly);
+            : _mounts.FindAll(other => other.Root == mount.Root && !other.Use.Mount.ReadOnly);
         var stated = users.Select(item => (item.Use.Container.User ?? "").Split(':'))
             .FirstOrDefault(ids => ids.All(id => id.Length > 0 && id.All(char.IsAsciiDigit)));
         var earlier = deployed.UploadsOf(mount.Root.Name, mount.Use.Service.Spec.Name).FirstOrDefault();
