@@ -95,7 +95,6 @@ public enum Table
     Problems = 36,
 }
 
-/// <summary>System data of an object.</summary>
 [MessagePackObject]
 public sealed record ObjectMeta
 {

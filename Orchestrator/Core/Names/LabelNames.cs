@@ -1,8 +1,6 @@
 namespace Orchestrator.Core.Names;
 
-/// <summary>
-/// The <c>swarmnet.*</c> labels other than the options of services, which <see cref="Options.ServiceOptions"/> has.
-/// </summary>
+/// <summary>The <c>swarmnet.*</c> labels other than the <see cref="Options.ServiceOptions"/>.</summary>
 public static class LabelNames
 {
     public const string Prefix = "swarmnet.";

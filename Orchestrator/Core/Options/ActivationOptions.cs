@@ -39,7 +39,7 @@ public static class ActivationOptions
 
     internal static ServiceOption[] All => [Idle, HoldTimeout, HoldLimit];
 
-    /// <summary>A label that an older version stored unchecked counts only if the proxy can wake the service.</summary>
+    /// <summary>Version 0.2 stored the label unchecked, so it counts only if the proxy can wake the service.</summary>
     public static bool ScalesToZero(ServiceSpec spec) =>
         AutoscaleOptions.Of(spec) is { Min: 0 } && ConflictOf(spec) is null;
 
@@ -59,7 +59,7 @@ public static class ActivationOptions
     /// <returns>why the spec cannot have a minimum of 0, or null</returns>
     public static string? ConflictOf(ServiceSpec spec)
     {
-        if (!GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec))
+        if (!GatewayRules.UsesProxy(spec))
             return "min=0 needs the proxy to hold the first request: add --domain or --http-port, or set min=1";
         if (spec.Endpoint is { Ports.IsEmpty: false })
             return "min=0 cannot be used with published ports, whose connections bypass the proxy and would neither "

@@ -26,17 +26,15 @@ public static class AutoscaleOptions
         Help = "PromQL query for the autoscaling target query=N or query-value=N; an empty value removes it",
         RequiredFormat = 15,
         Conflict = spec => Policy.Of(spec) is { HasQuery: true } ? null
-            : $"{NameOf(Query!)} has no effect without a target: add query=N or query-value=N to {Policy.Flag}",
+            : $"{Query!.DisplayName} has no effect without a target: add query=N or query-value=N to {Policy.Flag}",
     };
 
     internal static ServiceOption[] All => [Policy, Query];
 
-    /// <summary>Null unless the service is autoscaled. An older version may have stored the label on any service.
-    /// </summary>
+    /// <summary>Null unless the service is autoscaled. Version 0.2 may have stored the label on any service.</summary>
     public static AutoscalePolicy? Of(ServiceSpec spec) =>
         spec.Mode.Kind == ModeKind.Replicated ? Policy.Of(spec) : null;
 
-    /// <summary>The maximum number of concurrent tasks that the spec allows.</summary>
     public static ulong MostAtOnce(ServiceSpec spec) => (ulong?)Of(spec)?.Max ?? spec.Mode.AtOnce;
 
     /// <summary>
@@ -58,26 +56,25 @@ public static class AutoscaleOptions
     {
         if (text is "" or "off")
             return "";
-        var expected = AutoscaleSyntax.Parse(text).Expected;
-        return expected is null ? text : throw new FormatException($"expected {expected}");
+        AutoscaleSyntax.Parse(text).ValueOrThrow();
+        return text;
     }
 
     private static string? ConflictOf(ServiceSpec spec)
     {
-        var (policy, name) = (Policy.Of(spec)!, NameOf(Policy));
+        var (policy, name) = (Policy.Of(spec)!, Policy.DisplayName);
         if (spec.Mode.Kind != ModeKind.Replicated)
             return $"{name} applies only to replicated services";
         if (policy.Min == 0 && ActivationOptions.ConflictOf(spec) is { } conflict)
             return $"{name}: {conflict}";
         if (policy.HasQuery && !Query.IsSet(spec))
-            return $"{name}: the target needs a PromQL query: add {NameOf(Query)}";
+            return $"{name}: the target needs a PromQL query: add {Query.DisplayName}";
         foreach (var target in policy.Targets)
         {
             if (target.PerTask(spec) == 0)
                 return $"{name}: a percentage of memory needs --reserve-memory or --limit-memory: set one, or give "
                     + "a size such as memory=300M";
-            if (target.Metric == AutoscaleMetric.Requests
-                && !GatewayOptions.Domains.IsSet(spec) && !HttpOptions.Ports.IsSet(spec))
+            if (target.Metric == AutoscaleMetric.Requests && !GatewayRules.UsesProxy(spec))
                 return $"{name}: rps counts the requests through the proxy: add --domain or --http-port";
         }
         return null;
@@ -87,6 +84,4 @@ public static class AutoscaleOptions
         text.Trim() is { Length: > 0 and <= MaxQueryLength } query
             ? new(query)
             : new("", $"a PromQL query of 1 to {MaxQueryLength} characters");
-
-    private static string NameOf(ServiceOption option) => $"label {option.Label} ({option.Flag})";
 }

@@ -56,19 +56,18 @@ public static class CanaryOptions
     private static string? NeedsCanary(ServiceOption option, ServiceSpec spec)
     {
         if (spec.Mode.IsJob)
-            return $"{NameOf(option)} does not apply to jobs";
+            return $"{option.DisplayName} does not apply to jobs";
         if (ServiceOptions.UpdateCanary.Of(spec) == 0)
-            return $"{NameOf(option)} needs canary tasks: add --update-canary 1, or remove the label";
-        return GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec)
+            return $"{option.DisplayName} needs canary tasks: add --update-canary 1, or remove the label";
+        return GatewayRules.UsesProxy(spec)
             ? null
-            : $"{NameOf(option)} needs requests through the proxy: add --domain or --http-port, or remove the label";
+            : $"{option.DisplayName} needs requests through the proxy: add --domain or --http-port, "
+                + "or remove the label";
     }
 
     /// <summary>A duration of 0 is enough, so that one flag turns the analysis off.</summary>
     private static string? NeedsAnalysis(ServiceOption option, ServiceSpec spec) =>
-        Analysis.IsSet(spec) ? null : $"{NameOf(option)} has no effect without {Analysis.Flag}";
-
-    private static string NameOf(ServiceOption option) => $"label {option.Label} ({option.Flag})";
+        Analysis.IsSet(spec) ? null : $"{option.DisplayName} has no effect without {Analysis.Flag}";
 
     private static ParsedValue<double> ParseTolerance(string text) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var points)

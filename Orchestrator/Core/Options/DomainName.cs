@@ -55,8 +55,7 @@ public static class DomainName
     public static bool IsReserved(string host) =>
         IsPrivate(host) || ExampleSuffixes.Any(suffix => IsUnder(host, suffix));
 
-    /// <summary>Whether a certificate for <paramref name="name"/> is valid for the host. Both are in lower case.
-    /// </summary>
+    /// <summary>Whether a certificate for that name is valid for the host. Both are in lower case.</summary>
     public static bool Covers(string name, string host) => name == host
         || (IsWildcard(name) && host.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot
             && host.AsSpan(dot).SequenceEqual(name.AsSpan(1)));

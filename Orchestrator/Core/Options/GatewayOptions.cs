@@ -91,8 +91,8 @@ public static class GatewayOptions
         Help = "Response header to set, as 'NAME: VALUE'; an empty value removes the header",
     };
 
-    public static readonly ServiceOption<string> BasicAuth = new(
-        "swarmnet.domain.basic-auth", new OptionType<string>("secret", ParseSecretName) { Empty = "" })
+    /// <summary>An empty label, as from an unset variable in a Compose file, must not disable authentication.</summary>
+    public static readonly ServiceOption<string> BasicAuth = new("swarmnet.domain.basic-auth", ObjectName("secret"))
     {
         Flag = "--domain-basic-auth",
         Help = "Secret with an htpasswd file whose users may access the domains; an empty value removes it",
@@ -133,7 +133,6 @@ public static class GatewayOptions
     public static string UrlOf(HttpRoute route, TlsMode tls) =>
         $"{(tls == TlsMode.Off || route.Host == DomainName.Any ? "http" : "https")}://{NameOf(route)}";
 
-    /// <summary>The names of the secrets that the domains use.</summary>
     public static IEnumerable<string> SecretsOf(ServiceSpec spec) => SecretsOf(spec.Labels);
 
     public static IEnumerable<string> SecretsOf(IReadOnlyDictionary<string, string>? labels) =>
@@ -227,10 +226,6 @@ public static class GatewayOptions
         && name.ToLowerInvariant() is not ("connection" or "content-length" or "transfer-encoding" or "upgrade")
             ? new GatewayHeader { Name = name, Value = value }
             : null;
-
-    /// <summary>An empty label, as from an unset variable in a Compose file, must not disable authentication.</summary>
-    private static ParsedValue<string> ParseSecretName(string text) =>
-        text.Trim() is { Length: > 0 } name ? new(name) : new("", "the name of a secret");
 
     internal static bool IsToken(string text) =>
         text.Length is > 0 and <= 256 && text.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c));

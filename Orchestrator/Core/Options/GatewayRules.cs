@@ -8,7 +8,9 @@ public static class GatewayRules
     public const uint HttpPort = 80;
     public const uint HttpsPort = 443;
 
-    /// <summary>Whether the label is an option for domains or the mesh.</summary>
+    public static bool UsesProxy(ServiceSpec spec) =>
+        GatewayOptions.Domains.IsSet(spec) || HttpOptions.Ports.IsSet(spec);
+
     public static bool Owns(string label) =>
         (label.StartsWith("swarmnet.domain", StringComparison.Ordinal)
             || label.StartsWith("swarmnet.http.", StringComparison.Ordinal))

@@ -82,7 +82,7 @@ public static class NetworkPolicyOptions
     /// <returns>null if the labels set no policy</returns>
     public static NetworkPolicy? Read(IReadOnlyDictionary<string, string> labels)
     {
-        // An invalid list, stored by a version that did not know the label, denies all callers.
+        // An invalid list, which version 0.2 or earlier stored unchecked, denies all callers.
         var restricts = labels.ContainsKey(AllowFrom.Label);
         var (ingress, egress) = (BandwidthIn.Read(labels), BandwidthOut.Read(labels));
         return restricts || ingress > 0 || egress > 0
@@ -99,12 +99,7 @@ public static class NetworkPolicyOptions
         $"swarmnet.bandwidth-{direction}",
         new OptionType<long>("rate", ParseBandwidth)
         {
-            Normalize = text => text.Length == 0 ? "" : ParseBandwidth(text) switch
-            {
-                (_, { } expected) => throw new FormatException($"expected {expected}"),
-                (0, _) => "",
-                _ => text,
-            },
+            Normalize = text => text.Length == 0 || ParseBandwidth(text).ValueOrThrow() == 0 ? "" : text,
         })
     {
         Flag = $"--bandwidth-{direction}",

@@ -56,8 +56,7 @@ public static class OptionRules
         return required;
     }
 
-    /// <summary>The label of an option that requires one of the abilities, preferably one in the spec, or null.
-    /// </summary>
+    /// <summary>The label of an option that requires one of the abilities, or null. Active ones come first.</summary>
     public static string? LabelRequiring(AgentAbilities abilities, ServiceSpec spec)
     {
         if (abilities != AgentAbilities.None)

@@ -15,7 +15,10 @@ public enum FlagKind
 }
 
 /// <param name="Expected">null if the text is valid; otherwise a noun phrase that describes valid values</param>
-public readonly record struct ParsedValue<T>(T Value, string? Expected = null);
+public readonly record struct ParsedValue<T>(T Value, string? Expected = null)
+{
+    public T ValueOrThrow() => Expected is null ? Value : throw new FormatException($"expected {Expected}");
+}
 
 /// <summary>The syntax of an option's value.</summary>
 /// <param name="Name">the placeholder for the value in help</param>

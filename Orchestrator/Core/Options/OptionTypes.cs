@@ -29,6 +29,13 @@ public static class OptionTypes
 
     public static OptionType<string> Text(string name) => new(name, text => new(text.Trim())) { Empty = "" };
 
+    /// <param name="kind"><c>secret</c> or <c>config</c></param>
+    public static OptionType<string> ObjectName(string kind) =>
+        new(kind, text => text.Trim() is { Length: > 0 } name ? new(name) : new("", $"the name of a {kind}"))
+        {
+            Empty = "",
+        };
+
     /// <summary>Items that commas or line breaks separate. An update adds and removes single items.</summary>
     /// <param name="parse">returns null for an invalid item</param>
     public static OptionType<ImmutableArray<T>> ItemList<T>(
@@ -89,11 +96,8 @@ public static class OptionTypes
     public static OptionType<int> Number(int min, int max) =>
         new("int", text => ParseNumber(text, NumberStyles.AllowLeadingSign, min, max))
         {
-            Normalize = text => ParseNumber(text, NumberStyles.AllowLeadingSign, min, max) switch
-            {
-                (var number, null) => number.ToString(CultureInfo.InvariantCulture),
-                (_, var expected) => throw new FormatException($"expected {expected}"),
-            },
+            Normalize = text => ParseNumber(text, NumberStyles.AllowLeadingSign, min, max).ValueOrThrow()
+                .ToString(CultureInfo.InvariantCulture),
         };
 
     /// <param name="expected">describes the durations that <paramref name="isValid"/> accepts</param>

@@ -59,8 +59,7 @@ public static class RouteOptions
         RequiredNetworkAbility = Ability,
     };
 
-    public static readonly ServiceOption<bool> Compress = new(
-        "swarmnet.domain.compress", Switch, "false")
+    public static readonly ServiceOption<bool> Compress = new("swarmnet.domain.compress", Switch, "false")
     {
         Flag = "--domain-compress",
         Help = "Compress text responses with Brotli or gzip",
@@ -69,8 +68,7 @@ public static class RouteOptions
         ActiveWhen = isOn => isOn,
     };
 
-    public static readonly ServiceOption<bool> BackendTls = new(
-        "swarmnet.domain.backend-tls", Switch, "false")
+    public static readonly ServiceOption<bool> BackendTls = new("swarmnet.domain.backend-tls", Switch, "false")
     {
         Flag = "--domain-backend-tls",
         Help = "Connect to the tasks with TLS, without verifying their certificates",
@@ -90,7 +88,7 @@ public static class RouteOptions
     };
 
     public static readonly ServiceOption<string> MaintenancePage = new(
-        "swarmnet.domain.maintenance-page", new OptionType<string>("config", ParseConfigName) { Empty = "" })
+        "swarmnet.domain.maintenance-page", ObjectName("config"))
     {
         Flag = "--domain-maintenance-page",
         Help = "Config with an HTML page that all requests receive with status 503; an empty value removes it",
@@ -142,7 +140,4 @@ public static class RouteOptions
             new ErrorPage { Status = ParsePort(status), Config = config },
         _ => null,
     };
-
-    private static ParsedValue<string> ParseConfigName(string text) =>
-        text.Trim() is { Length: > 0 } name ? new(name) : new("", "the name of a config");
 }

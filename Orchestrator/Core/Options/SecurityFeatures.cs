@@ -5,7 +5,7 @@ namespace Orchestrator.Core.Options;
 /// <summary>The security settings that only an agent with <see cref="AgentAbilities.Teams"/> applies.</summary>
 public static class SecurityFeatures
 {
-    /// <summary>The first feature of the spec that an older agent would ignore.</summary>
+    /// <summary>The first feature of the spec that an agent of version 0.2 or earlier would ignore.</summary>
     public static string? FirstOf(ServiceSpec spec, HostRestrictions restrictions)
     {
         if (spec.Template.Container.Profiles is not null || ServiceOptions.AppArmorProfile.Of(spec).Length > 0)

@@ -19,9 +19,10 @@ public abstract class ServiceOption(string label)
     /// <summary>Shown in help and in the manual, which both add the default.</summary>
     public required string Help { get; init; }
 
-    /// <summary>
-    /// The label is part of the task template. Never change this for a released option: an upgrade would replace tasks.
-    /// </summary>
+    /// <summary>The option's name in error messages.</summary>
+    public string DisplayName => $"label {label} ({Flag})";
+
+    /// <summary>The label is part of the task template. If a release changed this, it would replace tasks.</summary>
     public bool ReplacesTasks { get; init; }
 
     public bool JobsOnly { get; init; }
@@ -54,7 +55,6 @@ public abstract class ServiceOption(string label)
         || (AllowedOnContainer && spec.Template.Container.Labels.TryGetValue(label, out text)) ? text : null;
 }
 
-/// <inheritdoc/>
 public sealed class ServiceOption<T>(string label, OptionType<T> type, string? defaultText = null)
     : ServiceOption(label)
 {

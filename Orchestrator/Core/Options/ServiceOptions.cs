@@ -147,7 +147,7 @@ public static class ServiceOptions
     {
         Flag = "--pull",
         Help = "When nodes pull an image that is not pinned to a digest",
-        // Older versions pull missing images anyway.
+        // Version 0.1 pulls missing images anyway.
         ActiveWhen = policy => policy != PullPolicy.Missing,
         RequiredFormat = 7,
         RequiredAbility = AgentAbilities.PullPolicies,

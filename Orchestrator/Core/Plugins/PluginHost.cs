@@ -184,15 +184,6 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
         }
     }
 
-    private async Task StopLocalAsync(PluginRunner runner)
-    {
-        bool wasRemoved;
-        lock (_lock)
-            wasRemoved = _locals.Remove(runner);
-        if (wasRemoved)
-            await runner.DisposeAsync();
-    }
-
     private sealed record RunnerSet(ImmutableArray<PluginRunner> Runners)
     {
         public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -207,6 +198,13 @@ internal sealed class PluginHost(PluginHostOptions options, TimeProvider time, I
             async timeout => await runner.CallAsync(request, timeout, ct) ?? throw new IOException("it was stopped"),
             ct);
 
-        public async ValueTask DisposeAsync() => await host.StopLocalAsync(runner);
+        public async ValueTask DisposeAsync()
+        {
+            bool wasRemoved;
+            lock (host._lock)
+                wasRemoved = host._locals.Remove(runner);
+            if (wasRemoved)
+                await runner.DisposeAsync();
+        }
     }
 }

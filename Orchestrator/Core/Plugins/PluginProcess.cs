@@ -49,8 +49,7 @@ internal sealed class PluginProcess : IDisposable
     /// <summary>128 plus the number of a fatal signal. Valid after <see cref="Exited"/>.</summary>
     public int ExitCode => _process.ExitCode;
 
-    /// <summary>Sends SIGTERM to the group, and SIGKILL when the program has exited or the grace period is over.
-    /// </summary>
+    /// <summary>Sends SIGTERM to the group, and SIGKILL after the program's exit or the grace period.</summary>
     public async Task StopAsync(TimeSpan grace, TimeProvider time)
     {
         _ = LibC.kill(-_process.Id, LibC.SIGTERM);

@@ -11,7 +11,6 @@ namespace Orchestrator.Core.Plugins;
 internal sealed class PluginSocket : IDisposable
 {
     private const int MaxPathBytes = 107;
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private readonly SafeFileHandle _directory;
     private readonly string _name;
@@ -19,7 +18,7 @@ internal sealed class PluginSocket : IDisposable
     /// <summary>Removes the socket that a killed process has left.</summary>
     public PluginSocket(string directory, string name)
     {
-        Directory.CreateDirectory(directory, OwnerOnly);
+        Directory.CreateDirectory(directory, DurableFile.OwnerOnlyDirectory);
         (_directory, _name) = (FileCalls.OpenRoot(directory), name);
         FileCalls.Delete(_directory, name);
         var path = Path.Combine(directory, name);

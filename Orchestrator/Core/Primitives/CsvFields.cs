@@ -31,20 +31,17 @@ public static class CsvFields
             else if (c == '"' && (quoted || field.Length == 0))
                 quoted = !quoted;
             else if (c == ',' && !quoted)
-                TakeField(fields, field);
+            {
+                fields.Add(field.ToString());
+                field.Clear();
+            }
             else
                 field.Append(c);
         }
         if (quoted)
             throw new FormatException("missing closing double quote");
-        TakeField(fields, field);
-        return fields;
-    }
-
-    private static void TakeField(List<string> fields, StringBuilder field)
-    {
         fields.Add(field.ToString());
-        field.Clear();
+        return fields;
     }
 
     /// <summary><c>true|false|1|0|yes|no|on|off</c>; a bare key means true.</summary>

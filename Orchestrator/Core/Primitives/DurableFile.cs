@@ -3,11 +3,11 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.Core.Primitives;
 
 /// <summary>Atomic, crash-safe replacement of small files that only their owner can read.</summary>
-/// <remarks>
-/// Calls fsync directly: the managed flush methods ignore disk errors, and cannot flush a directory.
-/// </remarks>
+/// <remarks>Calls fsync directly: .NET's flush methods ignore disk errors, and cannot flush a directory.</remarks>
 public static class DurableFile
 {
+    public const UnixFileMode OwnerOnlyDirectory = OwnerOnly | UnixFileMode.UserExecute;
+
     private const string TemporarySuffix = ".tmp";
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
@@ -46,6 +46,13 @@ public static class DurableFile
             return;
         File.Delete(path);
         FlushDirectory(Path.GetDirectoryName(path)!);
+    }
+
+    /// <summary>Deletes the directory with its content, if it exists. Not durable by itself.</summary>
+    public static void DeleteDirectory(string path)
+    {
+        if (Directory.Exists(path))
+            Directory.Delete(path, recursive: true);
     }
 
     /// <summary>Makes names that were added to or removed from the directory durable.</summary>

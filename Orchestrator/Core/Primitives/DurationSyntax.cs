@@ -13,7 +13,6 @@ public static class DurationSyntax
     private const long Hour = 60 * Minute;
     private const string Example = "use a value such as 90s, 1m30s or 500ms";
 
-    /// <exception cref="FormatException">the text is not a valid duration</exception>
     public static long ParseNanoseconds(string text)
     {
         if (text is "0")
@@ -73,14 +72,17 @@ public static class DurationSyntax
         _ => throw new FormatException($"\"{unit}\" is not a unit of time (ns, us, ms, s, m, h): {Example}"),
     };
 
-    /// <summary>The shortest text that <see cref="ParseNanoseconds"/> reads back: <c>1h0m5s</c>, <c>1.5s</c>,
-    /// <c>20ms</c>.</summary>
+    /// <summary>Text that <see cref="ParseNanoseconds"/> reads back: <c>1h0m5s</c>, <c>1.5s</c>, <c>20ms</c>.</summary>
     public static string Format(long nanoseconds)
     {
         if (nanoseconds == 0)
             return "0s";
+        if (nanoseconds < Microsecond)
+            return nanoseconds.ToString(CultureInfo.InvariantCulture) + "ns";
+        if (nanoseconds < Millisecond)
+            return Decimal(nanoseconds, Microsecond) + "us";
         if (nanoseconds < Second)
-            return FormatSmall(nanoseconds);
+            return Decimal(nanoseconds, Millisecond) + "ms";
         var text = new StringBuilder();
         if (nanoseconds >= Hour)
             text.Append(CultureInfo.InvariantCulture, $"{nanoseconds / Hour}h");
@@ -88,13 +90,6 @@ public static class DurationSyntax
             text.Append(CultureInfo.InvariantCulture, $"{nanoseconds % Hour / Minute}m");
         return text.Append(Decimal(nanoseconds % Minute, Second)).Append('s').ToString();
     }
-
-    private static string FormatSmall(long nanoseconds) => nanoseconds switch
-    {
-        >= Millisecond => Decimal(nanoseconds, Millisecond) + "ms",
-        >= Microsecond => Decimal(nanoseconds, Microsecond) + "us",
-        _ => nanoseconds.ToString(CultureInfo.InvariantCulture) + "ns",
-    };
 
     private static string Decimal(long value, long unit) =>
         ((decimal)value / unit).ToString("0.#########", CultureInfo.InvariantCulture);

@@ -12,7 +12,6 @@ public sealed class IdSource(Action<Span<byte>> fill)
     private const ulong TenDigits = 3_656_158_440_062_976; // 36 to the power of 10
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 
-    /// <summary>Ids from the operating system's random source.</summary>
     public static IdSource Secure { get; } = new(bytes => RandomNumberGenerator.Fill(bytes));
 
     public string Next()
@@ -25,7 +24,6 @@ public sealed class IdSource(Action<Span<byte>> fill)
 
     public void Fill(Span<byte> bytes) => fill(bytes);
 
-    /// <summary>128 random bits.</summary>
     public UInt128 NextNumber()
     {
         Span<byte> bytes = stackalloc byte[16];
@@ -33,9 +31,7 @@ public sealed class IdSource(Action<Span<byte>> fill)
         return BinaryPrimitives.ReadUInt128LittleEndian(bytes);
     }
 
-    /// <summary>
-    /// Big-endian bytes as base 36, padded with zeros on the left to <paramref name="length"/> characters.
-    /// </summary>
+    /// <summary>Big-endian bytes as base 36, padded with zeros on the left.</summary>
     public static string ToBase36(ReadOnlySpan<byte> bytes, int length)
     {
         var number = bytes.ToArray();

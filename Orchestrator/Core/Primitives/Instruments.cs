@@ -13,7 +13,6 @@ namespace Orchestrator.Core.Primitives;
 /// </remarks>
 public static class Instruments
 {
-    /// <summary>The name of every <see cref="Meter"/> of swarmnet.</summary>
     public const string MeterName = "swarmnet";
 
     /// <summary>Bucket bounds in seconds: Docker's, extended at both ends.</summary>
@@ -27,7 +26,6 @@ public static class Instruments
 
     private static readonly Meter ProcessMeter = new(MeterName);
 
-    /// <summary>A histogram of durations.</summary>
     public static Histogram<double> Seconds(string name, string help) =>
         ProcessMeter.CreateHistogram(name, unit: null, help, tags: null, DurationBuckets);
 

@@ -6,7 +6,6 @@ namespace Orchestrator.Core.Primitives;
 /// <summary>Checks that stay on in production: a broken invariant stops the work instead of spreading.</summary>
 public static class Invariant
 {
-    /// <exception cref="InvariantException">when <paramref name="condition"/> is false</exception>
     public static void Require(
         [DoesNotReturnIf(false)] bool condition,
         string message,

@@ -2,7 +2,6 @@ namespace Orchestrator.Core.Primitives;
 
 public static class ReadBarriers
 {
-    /// <summary>Waits for a read barrier, with a timeout.</summary>
     /// <returns>false on timeout: the local state may be stale</returns>
     /// <exception cref="ProposalException">no leader can confirm the read</exception>
     public static async ValueTask<bool> TryReadBarrierAsync(

@@ -14,49 +14,28 @@ public static class ShellWords
     public static IReadOnlyList<string> Split(string text)
     {
         var words = new List<string>();
-        StringBuilder? word = null;
         for (var i = 0; i < text.Length; i++)
         {
-            var c = text[i];
-            if (char.IsWhiteSpace(c))
-            {
-                Finish(words, ref word);
+            if (char.IsWhiteSpace(text[i]))
                 continue;
-            }
-            word ??= new StringBuilder();
-            i = c switch
+            var word = new StringBuilder();
+            for (; i < text.Length && !char.IsWhiteSpace(text[i]); i++)
             {
-                '\'' => TakeQuoted(text, i, word, escapes: false),
-                '"' => TakeQuoted(text, i, word, escapes: true),
-                '\\' => TakeEscaped(text, i, word),
-                _ => TakeLiteral(text, i, word),
-            };
+                if (text[i] is '\'' or '"')
+                    i = TakeQuoted(text, i, word, escapes: text[i] == '"');
+                else if (text[i] != '\\')
+                    word.Append(text[i]);
+                else if (++i < text.Length)
+                    word.Append(text[i]);
+                else
+                    throw new FormatException("the text ends in a backslash");
+            }
+            words.Add(word.ToString());
         }
-        Finish(words, ref word);
         return words;
     }
 
-    private static void Finish(List<string> words, ref StringBuilder? word)
-    {
-        if (word is not null)
-            words.Add(word.ToString());
-        word = null;
-    }
-
-    private static int TakeLiteral(string text, int i, StringBuilder word)
-    {
-        word.Append(text[i]);
-        return i;
-    }
-
-    private static int TakeEscaped(string text, int i, StringBuilder word)
-    {
-        if (i + 1 >= text.Length)
-            throw new FormatException("the text ends in a backslash");
-        word.Append(text[i + 1]);
-        return i + 1;
-    }
-
+    /// <returns>the index of the closing quote</returns>
     private static int TakeQuoted(string text, int start, StringBuilder word, bool escapes)
     {
         for (var i = start + 1; i < text.Length; i++)

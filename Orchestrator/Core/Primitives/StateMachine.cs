@@ -7,7 +7,6 @@ public interface IStateMachine
 {
     /// <summary>Applies one committed command. Deterministic: same commands, same state, on every member.</summary>
     /// <param name="index">log index of the command: at least 1, and increasing</param>
-    /// <param name="command">the bytes that were proposed</param>
     /// <exception cref="InvalidDataException">the command cannot be read: the process must stop</exception>
     Applied Apply(ulong index, ReadOnlyMemory<byte> command);
 
@@ -29,18 +28,14 @@ public interface IStateMachine
 public interface IProposer
 {
     /// <summary>Completes when the command is durable, committed and applied here.</summary>
-    /// <exception cref="ProposalException">the command may or may not be applied later: no leader, shutting down, too
-    /// large</exception>
+    /// <exception cref="ProposalException">the command may or may not be applied later</exception>
     ValueTask<Applied> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken ct);
 
-    /// <summary>
-    /// Completes when the local state is at least as new as every command acknowledged before the call.
-    /// </summary>
+    /// <summary>Completes when the local state includes every command acknowledged before the call.</summary>
     ValueTask ReadBarrierAsync(CancellationToken ct);
 }
 
 /// <summary>The result of a committed command: accepted, or rejected as a whole without effect.</summary>
-/// <param name="Index">log index of the command</param>
 /// <param name="Refusal">null when accepted</param>
 public readonly record struct Applied(ulong Index, Refusal? Refusal)
 {
@@ -48,7 +43,6 @@ public readonly record struct Applied(ulong Index, Refusal? Refusal)
 }
 
 /// <summary>Why a command had no effect.</summary>
-/// <param name="Kind">machine-readable reason</param>
 /// <param name="Subject">which object, as <c>table/key</c></param>
 public sealed record Refusal(RefusalKind Kind, string Subject);
 
@@ -57,10 +51,8 @@ public enum RefusalKind
     /// <summary>The object changed since it was read: read it again and retry.</summary>
     Stale,
 
-    /// <summary>The object is gone.</summary>
     Missing,
 
-    /// <summary>An object with this key exists already.</summary>
     Exists,
 
     /// <summary>Another object of the table has this name (names ignore case).</summary>
@@ -70,7 +62,6 @@ public enum RefusalKind
     InUse,
 }
 
-/// <summary>A proposal failed.</summary>
 public sealed class ProposalException(ProposalFailure failure, string message) : Exception(message)
 {
     public ProposalFailure Failure { get; } = failure;

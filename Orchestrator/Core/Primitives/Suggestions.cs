@@ -16,12 +16,12 @@ public static class Suggestions
     {
         var limit = Math.Max(1, typed.Trim('-').Length / 3);
         return known.Distinct(StringComparer.Ordinal)
-            .Select(name => new KeyValuePair<int, string>(Rank(typed, name), name))
-            .Where(pair => pair.Key <= limit)
-            .OrderBy(pair => pair.Key)
-            .ThenBy(pair => pair.Value, StringComparer.Ordinal)
+            .Select(name => (Name: name, Rank: Rank(typed, name)))
+            .Where(candidate => candidate.Rank <= limit)
+            .OrderBy(candidate => candidate.Rank)
+            .ThenBy(candidate => candidate.Name, StringComparer.Ordinal)
             .Take(MaxSuggestions)
-            .Select(pair => pair.Value)
+            .Select(candidate => candidate.Name)
             .ToList();
     }
 

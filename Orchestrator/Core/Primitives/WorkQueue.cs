@@ -1,8 +1,6 @@
 namespace Orchestrator.Core.Primitives;
 
-/// <summary>
-/// Keys to process now or later. A key added twice is queued once, for the earlier time. Not thread-safe.
-/// </summary>
+/// <summary>A delay queue of keys. A key added twice is queued once, for the earlier time. Not thread-safe.</summary>
 public sealed class WorkQueue<TKey> where TKey : IComparable<TKey>
 {
     private readonly SortedDictionary<TKey, DateTimeOffset> _due = [];
@@ -24,6 +22,6 @@ public sealed class WorkQueue<TKey> where TKey : IComparable<TKey>
         return keys;
     }
 
-    /// <summary>When the next key is due; null when there is none.</summary>
+    /// <summary>Null if the queue is empty.</summary>
     public DateTimeOffset? NextDue => _due.Count == 0 ? null : _due.Values.Min();
 }

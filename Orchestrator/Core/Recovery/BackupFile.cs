@@ -12,8 +12,7 @@ internal static class BackupFile
         {
             var length = Math.Min(BackupFrame.Size, content.Length - offset);
             var isLast = offset + length == content.Length;
-            var chunk = content.Span.Slice(offset, length);
-            await target.WriteAsync(BackupFrame.Seal(key, number, isLast, chunk), ct);
+            await target.WriteAsync(BackupFrame.Seal(key, number, isLast, content.Span.Slice(offset, length)), ct);
             if (isLast)
                 return;
             offset += length;
@@ -21,7 +20,7 @@ internal static class BackupFile
     }
 
     /// <summary>Returns the content after verifying the whole file.</summary>
-    /// <param name="most">maximum content size in bytes</param>
+    /// <param name="most">limits the content's size</param>
     /// <exception cref="BackupException">the backup is unusable</exception>
     public static async Task<ReadOnlyMemory<byte>> ReadAsync(
         Stream source, string passphrase, int most, CancellationToken ct)
@@ -34,19 +33,20 @@ internal static class BackupFile
         {
             var prefix = await ReadExactlyAsync(source, BackupFrame.PrefixSize, ct);
             isLast = BackupFrame.IsLast(prefix);
-            var length = BackupFrame.LengthOf(prefix) ?? throw BackupKey.Changed(BadChunk(number));
+            var length = BackupFrame.LengthOf(prefix) ?? throw BadChunk(number);
             var sealedBytes = await ReadExactlyAsync(source, length, ct);
-            var plain = BackupFrame.Open(key, number, isLast, sealedBytes) ?? throw BackupKey.Changed(BadChunk(number));
-            if (content.Length + plain.Length > most)
+            var plaintext = BackupFrame.Open(key, number, isLast, sealedBytes) ?? throw BadChunk(number);
+            if (content.Length + plaintext.Length > most)
                 throw new BackupException(BackupFault.TooLarge, $"the backup contains more than {most >> 20} MiB");
-            content.Write(plain);
+            content.Write(plaintext);
         }
         if ((await ReadUpToAsync(source, 1, ct)).Length > 0)
             throw BackupKey.Changed("there is extra data after its end");
         return content.GetBuffer().AsMemory(0, (int)content.Length);
     }
 
-    private static string BadChunk(ulong number) => $"chunk {number + 1} failed the integrity check";
+    private static BackupException BadChunk(ulong number) =>
+        BackupKey.Changed($"chunk {number + 1} failed the integrity check");
 
     private static async Task<byte[]> ReadExactlyAsync(Stream source, int count, CancellationToken ct)
     {

@@ -32,10 +32,12 @@ internal sealed class BackupKey : IDisposable
 
     private readonly byte[] _header;
 
-    private BackupKey(byte[] header, ReadOnlySpan<byte> key)
+    /// <param name="key">erased by this call</param>
+    private BackupKey(byte[] header, byte[] key)
     {
         _header = header;
         Cipher = new AtRestCipher(key, Salt(header), "swarmnet backup"u8);
+        CryptographicOperations.ZeroMemory(key);
     }
 
     public AtRestCipher Cipher { get; }
@@ -56,7 +58,7 @@ internal sealed class BackupKey : IDisposable
         var key = Derive(passphrase, header);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(FingerprintOffset), AtRestCipher.Fingerprint(key));
         Checksum(header).CopyTo(header.AsSpan(ChecksumOffset));
-        return FromDerivedKey(header, key);
+        return new BackupKey(header, key);
     }
 
     /// <param name="header">the first <see cref="HeaderSize"/> bytes of the file, or fewer if it is shorter</param>
@@ -78,7 +80,7 @@ internal sealed class BackupKey : IDisposable
         if (BinaryPrimitives.ReadUInt64LittleEndian(header.AsSpan(FingerprintOffset)) != AtRestCipher.Fingerprint(key))
             throw new BackupException(BackupFault.WrongPassphrase,
                 "wrong passphrase: the backup can only be read with the passphrase that it was created with");
-        return FromDerivedKey(header, key);
+        return new BackupKey(header, key);
     }
 
     public static BackupException CutShort() => new(BackupFault.CutShort,
@@ -88,13 +90,6 @@ internal sealed class BackupKey : IDisposable
         $"the backup was modified or damaged after it was created: {reason}. Copy it again, or use another backup");
 
     public void Dispose() => Cipher.Dispose();
-
-    private static BackupKey FromDerivedKey(byte[] header, byte[] key)
-    {
-        var backupKey = new BackupKey(header, key);
-        CryptographicOperations.ZeroMemory(key);
-        return backupKey;
-    }
 
     private static ReadOnlySpan<byte> Salt(byte[] header) => header.AsSpan(SaltOffset, AtRestCipher.SaltSize);
 

@@ -22,18 +22,14 @@ internal sealed class Condition
     /// <param name="values">empty if the key is missing, which satisfies only the negative operators</param>
     public bool Holds(ReadOnlySpan<string> values)
     {
-        switch (_operator)
-        {
-            case ExpressionOperator.Exists:
-                return !values.IsEmpty;
-            case ExpressionOperator.Absent:
-                return values.IsEmpty;
-            default:
-                var found = false;
-                foreach (var value in values)
-                    found |= IsMet(value);
-                return found != (_operator == ExpressionOperator.NoneOf);
-        }
+        if (_operator == ExpressionOperator.Exists)
+            return !values.IsEmpty;
+        if (_operator == ExpressionOperator.Absent)
+            return values.IsEmpty;
+        var found = false;
+        foreach (var value in values)
+            found |= IsMet(value);
+        return found != (_operator == ExpressionOperator.NoneOf);
     }
 
     private bool IsMet(string value)

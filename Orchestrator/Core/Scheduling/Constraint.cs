@@ -6,13 +6,12 @@ namespace Orchestrator.Core.Scheduling;
 /// <summary>A condition on a node, <c>node.labels.zone == a</c>.</summary>
 public sealed class Constraint
 {
-    private readonly Expression _expression;
     private readonly NodeAttribute _attribute;
     private readonly Condition _condition;
 
     private Constraint(Expression expression)
     {
-        _expression = expression;
+        Expression = expression;
         _attribute = NodeAttribute.Find(expression.Key) ?? throw new ExpressionException(
             expression.Text, expression.KeyPosition, $"unknown key '{expression.Key}'; valid keys are "
                 + $"{NodeAttribute.Known} (the prefix of an engine label is optional)");
@@ -20,12 +19,12 @@ public sealed class Constraint
     }
 
     /// <summary>The expression as the user wrote it.</summary>
-    public string Text => _expression.Text;
+    public string Text => Expression.Text;
 
     /// <summary>A soft constraint is ignored when no node satisfies it.</summary>
-    public bool IsSoft => _expression.IsSoft;
+    public bool IsSoft => Expression.IsSoft;
 
-    internal Expression Expression => _expression;
+    internal Expression Expression { get; }
 
     /// <summary>Null when the node does not have the attribute.</summary>
     public string? ValueOn(Node node) =>
@@ -59,18 +58,18 @@ public sealed class Constraint
 
     /// <summary>The canonical form, for comparison. Invalid text is only trimmed.</summary>
     public static string MeaningOf(string text) => TryParse(text, out var constraint, out _)
-        ? constraint._expression.Meaning(
-            NodeAttribute.MeaningOf(constraint._expression.Key), constraint._attribute.CanonicalValue)
+        ? constraint.Expression.Meaning(
+            NodeAttribute.MeaningOf(constraint.Expression.Key), constraint._attribute.CanonicalValue)
         : text.Trim();
 
     private ValuePattern CreatePattern(ExpressionValue value)
     {
         if (!ValuePattern.IsPlain(value.Text))
-            return ValuePattern.Parse(_expression, value, _attribute.IgnoresCase);
+            return ValuePattern.Parse(Expression, value, _attribute.IgnoresCase);
         if (!_attribute.IsAddress)
             return ValuePattern.Parse(
-                _expression, value with { Text = _attribute.Normalize(value.Text) }, _attribute.IgnoresCase);
+                Expression, value with { Text = _attribute.Normalize(value.Text) }, _attribute.IgnoresCase);
         return ValuePattern.ParseNetwork(value.Text) ?? throw new ExpressionException(
-            _expression.Text, value.Position, "expected an address or a network, as in node.ip==10.0.0.0/8");
+            Expression.Text, value.Position, "expected an address or a network, as in node.ip==10.0.0.0/8");
     }
 }

@@ -8,22 +8,16 @@ public enum ExpressionOperator
     /// <summary><c>!=</c>, <c>notin</c></summary>
     NoneOf,
 
-    /// <summary><c>&gt;</c></summary>
     Above,
 
-    /// <summary><c>&gt;=</c></summary>
     AtLeast,
 
-    /// <summary><c>&lt;</c></summary>
     Below,
 
-    /// <summary><c>&lt;=</c></summary>
     AtMost,
 
-    /// <summary><c>exists</c></summary>
     Exists,
 
-    /// <summary><c>!exists</c></summary>
     Absent,
 }
 
@@ -35,9 +29,7 @@ public sealed record Expression(
     string Text, string Key, int KeyPosition, ExpressionOperator Operator, ImmutableArray<ExpressionValue> Values,
     bool IsSoft)
 {
-    /// <summary>The canonical form.</summary>
     /// <param name="key">the canonical key</param>
-    /// <param name="meaningOf">canonicalizes a value</param>
     internal string Meaning(string key, Func<string, string> meaningOf) => string.Join('\n',
         [$"{key} {Operator} {IsSoft}", .. Values.Select(value => meaningOf(value.Text)).Order(StringComparer.Ordinal)]);
 }

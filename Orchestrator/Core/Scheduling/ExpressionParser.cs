@@ -42,9 +42,8 @@ internal sealed class ExpressionParser(string text)
         var (operation, isWord) = ReadOperator();
         var isSoft = !isWord && operation is ExpressionOperator.AnyOf or ExpressionOperator.NoneOf && TrySkipTilde();
         SkipSpace();
-        var hasValues = operation is not (ExpressionOperator.Exists or ExpressionOperator.Absent);
         ImmutableArray<ExpressionValue> values = [];
-        if (hasValues)
+        if (operation is not (ExpressionOperator.Exists or ExpressionOperator.Absent))
             values = isWord ? ReadList() : [ReadValue(isSoft)];
         SkipSpace();
         return IsAtEnd
@@ -65,10 +64,8 @@ internal sealed class ExpressionParser(string text)
     private (ExpressionOperator Operator, bool IsWord) ReadOperator()
     {
         foreach (var (symbol, operation) in Symbols)
-        {
             if (TrySkip(symbol))
                 return (operation, false);
-        }
         foreach (var (word, operation) in Keywords)
         {
             if (Follows(word) && IsEndOfWord(_index + word.Length))
@@ -151,7 +148,6 @@ internal sealed class ExpressionParser(string text)
             _index++;
     }
 
-    private ExpressionException SyntaxError(string reason) => SyntaxError(reason, _index);
-
-    private ExpressionException SyntaxError(string reason, int index) => new(text, index + 1, reason);
+    private ExpressionException SyntaxError(string reason, int? index = null) =>
+        new(text, (index ?? _index) + 1, reason);
 }

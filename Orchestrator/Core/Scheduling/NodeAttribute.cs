@@ -16,7 +16,7 @@ internal sealed class NodeAttribute
     private NodeAttribute(Func<Node, string?> valueOf) => ValueOf = valueOf;
 
     /// <summary>The key as the user wrote it.</summary>
-    public string Key { get; private init; } = "";
+    public string Key { get; private set; } = "";
 
     public const string Known = "node.id, node.hostname, node.ip, node.role, node.platform.os, node.platform.arch, "
         + "node.labels.NAME and engine.labels.NAME";
@@ -36,7 +36,12 @@ internal sealed class NodeAttribute
     public Func<string, string> Normalize { get; private init; } = static value => value;
 
     /// <summary>Null for an unknown key. Keys are case-insensitive, but label names are not.</summary>
-    public static NodeAttribute? Find(string key) => FindUnnamed(key) is { } attribute ? attribute.As(key) : null;
+    public static NodeAttribute? Find(string key)
+    {
+        var attribute = FindUnnamed(key);
+        attribute?.Key = key;
+        return attribute;
+    }
 
     /// <summary>Finds only Swarm mode keys, so a typo is not mistaken for an engine label.</summary>
     public static NodeAttribute? FindPrefixed(string key) => IsPrefixed(key) ? Find(key) : null;
@@ -46,7 +51,6 @@ internal sealed class NodeAttribute
         key.StartsWith("node.", StringComparison.OrdinalIgnoreCase)
         || key.StartsWith("engine.", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The canonical form of a key.</summary>
     public static string MeaningOf(string key)
     {
         if (!IsPrefixed(key))
@@ -57,7 +61,6 @@ internal sealed class NodeAttribute
         return key.ToLowerInvariant();
     }
 
-    /// <summary>The canonical form of a value in an expression.</summary>
     public string CanonicalValue(string value)
     {
         if (IsAddress && ValuePattern.IsPlain(value))
@@ -90,11 +93,6 @@ internal sealed class NodeAttribute
             "ostype" => new(static node => node.Description.Platform.Os) { IgnoresCase = false },
             _ => EngineLabel(key, ignoresCase: false),
         },
-    };
-
-    private NodeAttribute As(string key) => new(ValueOf)
-    {
-        Key = key, IgnoresCase = IgnoresCase, IsAddress = IsAddress, Alias = Alias, Normalize = Normalize,
     };
 
     private static NodeAttribute EngineLabel(string name, bool ignoresCase) =>

@@ -3,9 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Orchestrator.Core.Scheduling;
 
-/// <summary>
-/// Matches a value: exactly, by glob (<c>*</c>), by <c>/regular expression/</c>, or by IP network.
-/// </summary>
+/// <summary>Matches a value: exactly, by glob (<c>*</c>), by <c>/regular expression/</c>, or by IP network.</summary>
 internal abstract class ValuePattern
 {
     /// <summary>

@@ -33,10 +33,8 @@ internal readonly struct VersionNumber : IComparable<VersionNumber>
     public int CompareTo(VersionNumber other)
     {
         for (var i = 0; i < Math.Max(_parts.Length, other._parts.Length); i++)
-        {
             if (PartAt(i) != other.PartAt(i))
                 return PartAt(i).CompareTo(other.PartAt(i));
-        }
         return 0;
     }
 

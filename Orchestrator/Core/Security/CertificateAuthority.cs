@@ -42,8 +42,6 @@ public sealed class CertificateAuthority : IDisposable
         return new(request.Sign(request.SubjectName, key, now - Backdating, now.AddYears(LifetimeInYears)), key);
     }
 
-    /// <param name="certificatePem"><see cref="Cluster.CaCertificate"/></param>
-    /// <param name="keyPem"><see cref="Cluster.CaKey"/></param>
     /// <exception cref="InvalidDataException">not a root certificate and its key</exception>
     public static CertificateAuthority FromPem(string certificatePem, string keyPem)
     {
@@ -68,7 +66,6 @@ public sealed class CertificateAuthority : IDisposable
         ? FromPem(next.CaCertificate, next.CaKey)
         : FromPem(cluster.CaCertificate, cluster.CaKey);
 
-    /// <summary>Reads a root certificate from PEM.</summary>
     /// <exception cref="InvalidDataException">it is not exactly one self-signed CA certificate</exception>
     public static X509Certificate2 ReadCertificate(string pem)
     {
@@ -111,7 +108,6 @@ public sealed class CertificateAuthority : IDisposable
         return certificate.ExportCertificatePem();
     }
 
-    /// <summary>Signs the certificate of the CA that replaces this one.</summary>
     internal CaSuccession Endorse(string successorPem) => new()
     {
         CaCertificate = successorPem,

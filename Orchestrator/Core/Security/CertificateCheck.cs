@@ -36,10 +36,8 @@ internal static class CertificateCheck
         X509Certificate2 leaf, X509Certificate2 ca, ClusterId? cluster, string purpose)
     {
         if (!IsSignedBy(leaf, ca, purpose))
-        {
             return new PeerException(
                 PeerProblem.WrongCluster, "the certificate is not from this cluster's certificate authority");
-        }
         if (PeerIdentity.Of(leaf) is not { } peer)
             return new PeerException(PeerProblem.WrongCluster,
                 $"the certificate does not identify a node: {leaf.Subject}");
@@ -51,19 +49,21 @@ internal static class CertificateCheck
 
     /// <summary>The trusted CA to check a certificate against: its issuer, or else the first, which fails.</summary>
     public static X509Certificate2 IssuerAmong(X509Certificate2 leaf, ImmutableArray<X509Certificate2> roots) =>
-        roots.Skip(1).FirstOrDefault(caValidity => IsSignedBy(leaf, caValidity, ClientAuthentication)) ?? roots[0];
+        roots.Skip(1).FirstOrDefault(root => IsSignedBy(leaf, root, ClientAuthentication)) ?? roots[0];
 
-    /// <summary>Trusts the one given root only: no system roots, no downloads, no revocation lists.</summary>
+    /// <summary>Trusts no root yet, and uses no system roots, downloads or revocation lists.</summary>
+    public static X509ChainPolicy OfflinePolicy() => new()
+    {
+        TrustMode = X509ChainTrustMode.CustomRootTrust,
+        RevocationMode = X509RevocationMode.NoCheck,
+        DisableCertificateDownloads = true,
+    };
+
     public static X509ChainPolicy PolicyFor(X509Certificate2 ca)
     {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-            // Validity is checked separately against the injected clock, for a specific error message.
-            VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid,
-        };
+        var policy = OfflinePolicy();
+        // Validity is checked separately against the injected clock, for a specific error message.
+        policy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         policy.CustomTrustStore.Add(ca);
         return policy;
     }

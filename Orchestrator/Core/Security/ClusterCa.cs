@@ -25,7 +25,7 @@ public static class ClusterCa
             DefaultRequestVersion = new Version(2, 0),
             DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };
-        var ca = Read(await GetAsync(client, ct), manager);
+        var ca = await GetAsync(client, ct);
         if (token.IsFor(ca))
             return ca;
         ca.Dispose();
@@ -36,11 +36,12 @@ public static class ClusterCa
             + "cluster; the token was not sent");
     }
 
-    private static async Task<string> GetAsync(HttpClient client, CancellationToken ct)
+    private static async Task<X509Certificate2> GetAsync(HttpClient client, CancellationToken ct)
     {
         try
         {
-            return await client.GetStringAsync(new Uri(ClusterPaths.Ca, UriKind.Relative), ct);
+            var pem = await client.GetStringAsync(new Uri(ClusterPaths.Ca, UriKind.Relative), ct);
+            return CertificateAuthority.ReadCertificate(pem);
         }
         catch (HttpRequestException e) when (e.StatusCode == HttpStatusCode.Conflict)
         {
@@ -55,17 +56,9 @@ public static class ClusterCa
             throw new PeerException(
                 PeerProblem.Unreachable, $"the manager at {client.BaseAddress!.Authority} did not respond in time", e);
         }
-    }
-
-    private static X509Certificate2 Read(string pem, Uri manager)
-    {
-        try
-        {
-            return CertificateAuthority.ReadCertificate(pem);
-        }
         catch (InvalidDataException e)
         {
-            throw NotAManager(manager, e);
+            throw NotAManager(client.BaseAddress!, e);
         }
     }
 

@@ -80,7 +80,7 @@ public sealed class DiskSeal(string keyFile, ImmutableArray<string> files)
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // IsAt stays false, so the next Follow repeats the conversion and reports the error.
+                // The files stay unconverted, so the next call that applies the key retries and reports the error.
             }
             return true;
         }

@@ -14,8 +14,6 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
     private const string CertificateFile = "node.crt";
     private const string KeyFile = "node.key";
     private const string CaFile = "ca.crt";
-    private const UnixFileMode OwnerOnly =
-        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private readonly DiskSeal _seal = seal ?? DiskSeal.None;
     private readonly string _current = Path.Combine(dataDirectory, "certificates");
@@ -48,7 +46,7 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
     private void Save(NodeIdentity identity, byte[] storedKey)
     {
         FinishInterruptedSave();
-        Directory.CreateDirectory(_next, OwnerOnly);
+        Directory.CreateDirectory(_next, DurableFile.OwnerOnlyDirectory);
         Write(CertificateFile, identity.CertificatePem);
         DurableFile.Replace(Path.Combine(_next, KeyFile), storedKey);
         Write(CaFile, string.Join('\n', identity.RootPems));
@@ -56,14 +54,13 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
             Directory.Move(_current, _previous);
         Directory.Move(_next, _current);
         DurableFile.FlushDirectory(dataDirectory);
-        Discard(_previous);
+        DurableFile.DeleteDirectory(_previous);
     }
 
-    /// <summary>Deletes the identity after the node has left its cluster.</summary>
     public void Delete()
     {
         foreach (var directory in new[] { _next, _previous, _current })
-            Discard(directory);
+            DurableFile.DeleteDirectory(directory);
         DurableFile.FlushDirectory(dataDirectory);
     }
 
@@ -72,14 +69,8 @@ public sealed class IdentityDirectory(string dataDirectory, DiskSeal? seal = nul
     {
         if (!Directory.Exists(_current) && Directory.Exists(_previous))
             Directory.Move(Directory.Exists(_next) ? _next : _previous, _current);
-        Discard(_next);
-        Discard(_previous);
-    }
-
-    private static void Discard(string directory)
-    {
-        if (Directory.Exists(directory))
-            Directory.Delete(directory, recursive: true);
+        DurableFile.DeleteDirectory(_next);
+        DurableFile.DeleteDirectory(_previous);
     }
 
     private string Read(string name)

@@ -38,12 +38,9 @@ public sealed class JoinToken
     /// <param name="problem">for the user; never contains the text</param>
     public static bool TryParse(string text, [NotNullWhen(true)] out JoinToken? token, out string problem)
     {
-        token = null;
         problem = ProblemOf(text);
-        if (problem.Length > 0)
-            return false;
-        token = new JoinToken(text.Substring(Prefix.Length, DigestLength), text[^SecretLength..]);
-        return true;
+        token = problem.Length > 0 ? null : new(text.Substring(Prefix.Length, DigestLength), text[^SecretLength..]);
+        return token is not null;
     }
 
     /// <summary>Whether the token was created for the cluster with this CA.</summary>

@@ -41,7 +41,6 @@ public sealed class NodeIdentity : IDisposable
 
     public string CaPem => CaCertificate.ExportCertificatePem();
 
-    /// <summary>PEM of each of <see cref="Roots"/>.</summary>
     public ImmutableArray<string> RootPems => [.. Roots.Select(root => root.ExportCertificatePem())];
 
     public NodeTls Tls => field ??= new NodeTls

@@ -57,7 +57,6 @@ internal static class PemText
         return blocks.Count == 0 ? [pem] : blocks.ToImmutable();
     }
 
-    /// <summary>Whether the certificate was issued for this key.</summary>
     public static bool MatchesKey(X509Certificate2 certificate, ECDsa key) =>
         certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
 

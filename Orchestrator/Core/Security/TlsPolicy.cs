@@ -68,12 +68,7 @@ public static class TlsPolicy
     internal static SslClientAuthenticationOptions Unverified()
     {
         var options = ForClient((_, presented, _, _) => presented is not null);
-        options.CertificateChainPolicy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
+        options.CertificateChainPolicy = CertificateCheck.OfflinePolicy();
         return options;
     }
 

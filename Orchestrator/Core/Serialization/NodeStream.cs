@@ -14,7 +14,7 @@ namespace Orchestrator.Core.Serialization;
 /// </remarks>
 /// <param name="transport">stays open; its owner closes it after <see cref="Disposed"/></param>
 /// <param name="aborted">cancelled when the transport is lost; Kestrel silently discards later writes</param>
-public sealed class NodeStream(Stream transport, CancellationToken aborted = default) : Stream
+public sealed class NodeStream(Stream transport, CancellationToken aborted = default) : ForwardStream
 {
     private const int HeaderBytes = 4;
     private const int MaxChunkBytes = (256 * 1024) - HeaderBytes;
@@ -34,20 +34,6 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
 
     /// <summary>Both directions have ended normally. Disposing a stream before that resets it.</summary>
     public bool IsComplete => _readsComplete && _writesComplete;
-
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     /// <returns>0 after the peer's <see cref="CompleteWritesAsync"/></returns>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
@@ -108,17 +94,9 @@ public sealed class NodeStream(Stream transport, CancellationToken aborted = def
     /// <summary>Every write is flushed already.</summary>
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public override void Flush()
-    {
-    }
+    public override int Read(Span<byte> buffer) => throw new NotSupportedException();
 
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
+    public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

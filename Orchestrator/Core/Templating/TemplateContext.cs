@@ -86,9 +86,8 @@ public sealed record TemplateTexts
 {
     public required Func<string, string?> Variable { get; init; }
 
-    /// <summary>Looks up a secret by its target in the service.</summary>
+    /// <summary>By its target in the service, as for <see cref="Config"/>.</summary>
     public required Func<string, string?> Secret { get; init; }
 
-    /// <summary>Looks up a config by its target in the service.</summary>
     public required Func<string, string?> Config { get; init; }
 }

@@ -22,7 +22,6 @@ internal static class ClusterCall
     public static void UsePipeline(IApplicationBuilder app) =>
         app.Use(next => context => AnswerAsync(context, () => next(context))).UseAccessControl();
 
-    /// <summary>Reads the whole request body.</summary>
     /// <exception cref="BadHttpRequestException">the body exceeds the limit</exception>
     public static async Task<byte[]> ReadAsync(HttpContext context, int maxBytes, CancellationToken ct)
     {

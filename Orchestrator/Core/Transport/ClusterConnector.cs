@@ -22,7 +22,6 @@ public sealed class ClusterConnector
 
     private Action<Socket>? OnConnected { get; init; }
 
-    /// <summary>Connects as a node of the cluster.</summary>
     public static ClusterConnector ForNode(LiveIdentity identity, TimeProvider clock) => new(refused =>
     {
         var current = identity.Current;
@@ -41,7 +40,6 @@ public sealed class ClusterConnector
     public static ClusterConnector ForJoining(X509Certificate2 ca, TimeProvider clock) =>
         new(refused => TlsPolicy.ForJoining(ca, clock, refused));
 
-    /// <summary>Does not verify the server's certificate.</summary>
     internal static ClusterConnector Unverified() => new(_ => TlsPolicy.Unverified());
 
     /// <summary>A copy that reports the socket of each new connection. The connection keeps owning it.</summary>

@@ -17,7 +17,6 @@ public sealed class PeerException(PeerProblem problem, string message, Exception
 
 public enum PeerProblem
 {
-    /// <summary>The connection failed or timed out.</summary>
     Unreachable,
 
     /// <summary>The server does not speak TLS 1.3 as a manager does.</summary>
@@ -32,6 +31,5 @@ public enum PeerProblem
     /// <summary>A certificate is not valid at this time: the clocks differ, or it has expired.</summary>
     Clock,
 
-    /// <summary>This node's own certificate is not valid any more.</summary>
     OwnCertificateExpired,
 }

@@ -30,9 +30,7 @@ internal sealed class PushContent(Func<Stream, CancellationToken, Task> write) :
     /// <param name="unread">cancelled when the server stops reading the body</param>
     /// <param name="ct">ends the writer</param>
     public static async Task EndFirstAsync(
-        Func<CancellationToken, Task> write,
-        CancellationTokenSource reading,
-        CancellationToken unread,
+        Func<CancellationToken, Task> write, CancellationTokenSource reading, CancellationToken unread,
         CancellationToken ct)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(ct);

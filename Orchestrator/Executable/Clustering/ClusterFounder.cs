@@ -8,24 +8,13 @@ using Orchestrator.NodeAgent.Networks.Linux;
 namespace Orchestrator.Executable.Clustering;
 
 /// <summary>Bootstraps a new cluster: its CA, join tokens and first manager.</summary>
-internal sealed class ClusterFounder : IDisposable
+internal sealed class ClusterFounder(
+    CertificateAuthority ca, NodeIdentity identity, ClusterSpec spec, string unlockKey) : IDisposable
 {
-    private readonly CertificateAuthority _ca;
-
-    private ClusterFounder(CertificateAuthority ca, NodeIdentity identity, ClusterSpec spec, string unlockKey)
-    {
-        _ca = ca;
-        Identity = identity;
-        Spec = spec;
-        UnlockKey = unlockKey;
-    }
-
     /// <inheritdoc cref="Cluster.UnlockKey"/>
-    public string UnlockKey { get; }
+    public string UnlockKey => unlockKey;
 
-    public NodeIdentity Identity { get; }
-
-    private ClusterSpec Spec { get; }
+    public NodeIdentity Identity => identity;
 
     public static ClusterFounder Create(ClusterSpec spec, HostContext context)
     {
@@ -38,7 +27,6 @@ internal sealed class ClusterFounder : IDisposable
         return new ClusterFounder(ca, request.Complete(certificate, ca.CertificatePem), spec, unlockKey);
     }
 
-    /// <summary>The first transaction of the cluster's log.</summary>
     /// <param name="runtime">this host's runtime; the agent reports the rest of the node description later</param>
     public Transaction FirstTransaction(
         InitCommand command, string managerAddress, string runtime, HostContext context)
@@ -47,12 +35,12 @@ internal sealed class ClusterFounder : IDisposable
         {
             Id = Identity.ClusterId,
             Meta = ObjectMeta.New(context.Now),
-            Spec = Spec,
-            CaCertificate = _ca.CertificatePem,
-            CaKey = _ca.KeyPem,
+            Spec = spec,
+            CaCertificate = ca.CertificatePem,
+            CaKey = ca.KeyPem,
             UnlockKey = UnlockKey,
-            WorkerToken = JoinToken.Create(_ca.Certificate, context.Ids).Reveal(),
-            ManagerToken = JoinToken.Create(_ca.Certificate, context.Ids).Reveal(),
+            WorkerToken = JoinToken.Create(ca.Certificate, context.Ids).Reveal(),
+            ManagerToken = JoinToken.Create(ca.Certificate, context.Ids).Reveal(),
         };
         var node = new Node
         {
@@ -74,5 +62,5 @@ internal sealed class ClusterFounder : IDisposable
         };
     }
 
-    public void Dispose() => _ca.Dispose();
+    public void Dispose() => ca.Dispose();
 }

@@ -43,8 +43,7 @@ internal static class ClusterJoin
         failure.Failure is JoinFailure.Unreachable or JoinFailure.Unavailable;
 
     /// <summary>Notifies the managers that this worker is leaving. Best effort: they also detect its absence.</summary>
-    public static async Task NotifyLeaveAsync(
-        RunningNode membership, HostContext context, CancellationToken ct)
+    public static async Task NotifyLeaveAsync(RunningNode membership, HostContext context, CancellationToken ct)
     {
         using var limit = new CancellationTokenSource(LeaveTimeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(ct, limit.Token);

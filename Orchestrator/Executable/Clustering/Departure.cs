@@ -76,11 +76,10 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
                 await runtime.RemoveAsync(task.ContainerId, limit.Token);
             }));
             await runtime.KeepNetworksAsync([], limit.Token);
-            var scratch = new ScratchVolumes(new DataPaths(context.Options.DataDirectory).Agent);
+            var scratch = new ScratchVolumes(context.Paths.Agent);
             foreach (var task in scratch.Tasks)
                 await scratch.DeleteAsync(task, limit.Token);
-            if (HostMemory.Find(context.Options.DataDirectory) is var secrets && Directory.Exists(secrets))
-                Directory.Delete(secrets, recursive: true);
+            DurableFile.DeleteDirectory(HostMemory.Find(context.Options.DataDirectory));
         }
         catch (Exception exception) when (exception is RuntimeException or OperationCanceledException or IOException
             or UnauthorizedAccessException)
@@ -121,9 +120,7 @@ internal sealed partial class Departure(HostContext context, ILogger logger)
                 why = problem;
                 await Task.Delay(StepDownRetryDelay, context.Time, linked.Token);
             }
-            await foreach (var status in role.Node.WatchAsync(linked.Token))
-                if (status.IsRemoved || status.Membership.Find(status.Self) is null)
-                    return;
+            await role.WaitForRemovalAsync(linked.Token);
         }
         catch (OperationCanceledException) when (!ct.IsCancellationRequested)
         {

@@ -26,13 +26,18 @@ internal sealed partial class JoinRollback(
         {
             foreach (var manager in managers)
             {
-                if (await TryWithdrawAsync(manager, limit.Token) is { } problem)
+                try
                 {
-                    why = problem;
+                    await new JoinClient(context.Time).WithdrawAsync(manager, identity, limit.Token);
+                }
+                catch (JoinException e)
+                {
+                    why = e.Message;
                     continue;
                 }
                 why = "the managers did not remove it in time";
-                await WaitForRemovalAsync(limit.Token);
+                if (Manager is not null)
+                    await Manager.Role.WaitForRemovalAsync(limit.Token);
                 return;
             }
         }
@@ -46,28 +51,6 @@ internal sealed partial class JoinRollback(
                 await Manager.DisposeAsync();
         }
         LogStays(logger, identity.Current.NodeId.Value, why);
-    }
-
-    private async Task<string?> TryWithdrawAsync(string manager, CancellationToken ct)
-    {
-        try
-        {
-            await new JoinClient(context.Time).WithdrawAsync(manager, identity, ct);
-            return null;
-        }
-        catch (JoinException e)
-        {
-            return e.Message;
-        }
-    }
-
-    private async Task WaitForRemovalAsync(CancellationToken ct)
-    {
-        if (Manager is null)
-            return;
-        await foreach (var status in Manager.Role.Node.WatchAsync(ct))
-            if (status.IsRemoved || status.Membership.Find(status.Self) is null)
-                return;
     }
 
     [LoggerMessage(LogLevel.Warning, "this host could not join, but the cluster still lists it as node {Node}: "

@@ -29,13 +29,11 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     /// <summary>How long daemon shutdown waits for a cancelled command.</summary>
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>The retry delay for stopping the tasks of a removed node.</summary>
     private static readonly TimeSpan RemovalRetryDelay = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan FencePollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly HostContext _context;
-    private readonly ApiContext _api;
     private readonly DataPaths _paths;
     private readonly StoredNodeFile _stateFile;
     private readonly IdentityDirectory _identities;
@@ -62,7 +60,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     public LocalNode(HostContext context)
     {
         _context = context;
-        _paths = new DataPaths(context.Options.DataDirectory);
+        _paths = context.Paths;
         _stateFile = new StoredNodeFile(_paths.Root);
         _identities = new IdentityDirectory(_paths.Root, context.Seal);
         _logger = context.Logging.For("NodeMembership.LocalNode");
@@ -74,10 +72,10 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         _facts = new FactsReader(context, () => new PosixDisk());
         _registries = new RegistryClient(context.Options.InsecureRegistries, context.Time);
         _networks = RuntimeFactory.NetworksOf(context);
-        _api = new ApiContext(this, _registries) { LogLevels = context.LogLevels, Time = context.Time };
+        Api = new ApiContext(this, _registries) { LogLevels = context.LogLevels, Time = context.Time };
     }
 
-    public ApiContext Api => _api;
+    public ApiContext Api { get; }
 
     /// <summary>Null while this host is in no cluster, or is locked.</summary>
     public RunningNode? Current => _membership;
@@ -103,9 +101,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
         : new LocalNodeStatus());
 
-    /// <summary>
-    /// Resumes the stored membership, if any. Otherwise cleans up after an interrupted init or join.
-    /// </summary>
+    /// <summary>Resumes the stored membership, or else cleans up after an interrupted init or join.</summary>
     /// <exception cref="OptionException">the stored state cannot be used</exception>
     public async Task ResumeAsync()
     {
@@ -179,7 +175,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         {
             using var founder = ClusterFounder.Create(command.Spec, _context);
             _context.Seal.Follow(() => founder.UnlockKey);
-            var first = new FirstManager(founder.Identity, addresses, runtime) { DataAddress = dataAddress };
+            var first = new FirstManager(founder.Identity, addresses, runtime, dataAddress);
             var state = await StartFirstAsync(
                 first, address => founder.FirstTransaction(command, address, runtime, _context), undo, ct);
             LogFounded(_logger, state.ClusterId, state.NodeId);
@@ -308,8 +304,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         LogLeft(_logger, current.State.ClusterId);
     }
 
-    public async Task<RestoredCluster> RestoreAsync(
-        RestoreCommand command, Stream backup, CancellationToken aborted)
+    public async Task<RestoredCluster> RestoreAsync(RestoreCommand command, Stream backup, CancellationToken aborted)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(aborted, _shutdown.Token);
         var ct = linked.Token;
@@ -362,7 +357,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
             (state.ListenAddress, state.AdvertiseAddress) = (chosen.Listen.ToString(), chosen.Advertise.ToString());
         if (command.DataPathAddress.Length > 0)
             state.DataAddress = NodeSetup.ChooseDataAddress(command.DataPathAddress);
-        _api.Manager = null;
+        Api.Manager = null;
         _membership = null;
         try
         {
@@ -399,13 +394,13 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _api.Manager = null;
+        Api.Manager = null;
         await _shutdown.CancelAsync();
         // Let a running command finish its rollback undisturbed.
         var hasLock = await _commandLock.WaitAsync(CommandTimeout);
         if (_membership is { } current)
             await current.DisposeAsync();
-        _api.Dispose();
+        Api.Dispose();
         _registries.Dispose();
         _networks.Dispose();
         if (!hasLock)
@@ -491,7 +486,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
 
     private async Task<bool> TryRestartAsync(RunningNode node)
     {
-        (_api.Manager, _membership) = (null, null);
+        (Api.Manager, _membership) = (null, null);
         await node.DisposeAsync();
         try
         {
@@ -504,7 +499,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         }
     }
 
-    private void SetApiManager(RunningManager? manager) => _api.Manager = manager is null ? null : ContextOf(manager);
+    private void SetApiManager(RunningManager? manager) => Api.Manager = manager is null ? null : ContextOf(manager);
 
     private ManagerContext ContextOf(RunningManager manager) => new(
         manager.Role.Store, manager.Role.Proposer, manager.Role.Group, manager.Output, _context.Time, _context.Ids)
@@ -550,7 +545,7 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
     private async Task EndMembershipAsync(RunningNode current)
     {
         EndStoredMembership();
-        _api.Manager = null;
+        Api.Manager = null;
         _membership = null;
         await _departure.LeaveNetworksAsync(current.LeaveNetworksAsync);
         await current.DisposeAsync();
@@ -610,10 +605,8 @@ internal sealed partial class LocalNode : ILocalNode, IAsyncDisposable
         return new LockScope(_commandLock);
     }
 
-    private sealed record FirstManager(NodeIdentity Identity, AddressChoice Addresses, string Runtime)
-    {
-        public string DataAddress { get; init; } = "";
-    }
+    private sealed record FirstManager(
+        NodeIdentity Identity, AddressChoice Addresses, string Runtime, string DataAddress = "");
 
     private readonly struct LockScope(SemaphoreSlim semaphore) : IDisposable
     {

@@ -23,7 +23,7 @@ internal static partial class ManagerCertificate
     public static bool RenewInvalid(StoredNode node, LiveIdentity identity, HostContext context)
     {
         var old = identity.Current;
-        var log = new DataPaths(context.Options.DataDirectory).Log;
+        var log = context.Paths.Log;
         if (!node.Manager || old.Validity.Contains(context.Now) || !RaftStorage.HoldsMember(log))
             return false;
         var logger = context.Logging.For("NodeMembership.ManagerCertificate");

@@ -17,7 +17,7 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     /// <summary>Short, because other commands wait while the command lock is held.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly string _log = new DataPaths(context.Options.DataDirectory).Log;
+    private readonly string _log = context.Paths.Log;
 
     /// <summary>
     /// Opens the existing Raft log or creates one, and listens. The manager then requests to join the group until it is
@@ -43,9 +43,8 @@ internal sealed partial class ManagerPromotion(HostContext context, ILogger logg
     /// <summary>Deletes the data of an earlier period as a manager. That Raft member never rejoins.</summary>
     public void Forget()
     {
-        foreach (var path in new[] { new DataPaths(context.Options.DataDirectory).History, _log })
-            if (Directory.Exists(path))
-                Directory.Delete(path, recursive: true);
+        DurableFile.DeleteDirectory(context.Paths.History);
+        DurableFile.DeleteDirectory(_log);
     }
 
     public async Task EndAsync(RunningManager running)

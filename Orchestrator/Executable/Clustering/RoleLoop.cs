@@ -26,7 +26,6 @@ internal sealed partial class RoleLoop(
     /// <summary>Set if another host runs a manager with this id. Two could vote twice, or both lead.</summary>
     private string? _clonedNode;
 
-    /// <summary>Signals that the node's role may have changed.</summary>
     public void Look() => _changed.Set();
 
     /// <param name="step">calls <see cref="StepAsync"/> under the node's command lock</param>
@@ -93,7 +92,7 @@ internal sealed partial class RoleLoop(
             copy.Managers = [state.AdvertiseAddress, .. state.Managers];
             return (copy, null);
         }
-        var log = new DataPaths(context.Options.DataDirectory).Log;
+        var log = context.Paths.Log;
         if (!RaftStorage.HoldsMember(log))
         {
             LogMissing(logger, log);
@@ -180,8 +179,7 @@ internal sealed partial class RoleLoop(
         await _promotion.EndAsync(manager);
     }
 
-    [LoggerMessage(LogLevel.Warning,
-        "cannot update this host's membership in the Raft group, retrying: {Why}")]
+    [LoggerMessage(LogLevel.Warning, "cannot update this host's membership in the Raft group, retrying: {Why}")]
     private static partial void LogNotAsItShould(ILogger logger, string why);
 
     [LoggerMessage(LogLevel.Warning, "this manager's Raft log is outdated, so it rejoins as a new member: {Why}")]

@@ -38,6 +38,7 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
         }
         if (renewed.NodeId == former.NodeId)
             return renewed;
+        // Version 0.4 and earlier ignore the former identity, and create a new node.
         await new JoinRollback(new LiveIdentity(renewed), command.RemoteAddresses, context, logger).DisposeAsync();
         throw NodeRefusals.AlreadyMember("It can rejoin as the same node once the managers are upgraded.");
     }
@@ -62,11 +63,7 @@ internal sealed class WorkerRejoin(HostContext context, ILogger logger)
         }
     }
 
-    public void ForgetExpired()
-    {
-        if (Directory.Exists(_formerPath))
-            Directory.Delete(_formerPath, recursive: true);
-    }
+    public void ForgetExpired() => DurableFile.DeleteDirectory(_formerPath);
 
     private bool HasExpired(NodeIdentity identity) => identity.Validity.NotAfter <= context.Now;
 }

@@ -19,7 +19,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         var listenOn = ResolveListen(listen, defaultListen, host);
         if (advertise.Length > 0)
             return new AddressChoice(listenOn, Resolve(advertise, listenOn.Port, host, "--advertise-addr"));
-        if (!listenOn.Address.Equals(IPAddress.Any) && !listenOn.Address.Equals(IPAddress.IPv6Any))
+        if (!IsWildcard(listenOn.Address))
             return new AddressChoice(listenOn, listenOn);
         return new AddressChoice(listenOn, new IPEndPoint(SoleAddress(host), listenOn.Port));
     }
@@ -27,6 +27,9 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     /// <exception cref="FormatException"><paramref name="listen"/> is malformed</exception>
     public static void Check(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
         ResolveListen(listen, defaultListen, host);
+
+    public static bool IsWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     /// <summary>Resolves the data path address: the local IP to which other nodes send overlay traffic.</summary>
     /// <param name="text">an address or an interface; empty = as the managers see this host</param>
@@ -52,7 +55,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         IPEndPoint manager, string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
     {
         var listenOn = ResolveListen(listen, defaultListen, host);
-        if (!listenOn.Address.Equals(IPAddress.Any) && !listenOn.Address.Equals(IPAddress.IPv6Any))
+        if (!IsWildcard(listenOn.Address))
             return new AddressChoice(listenOn, listenOn);
         return new AddressChoice(listenOn, new IPEndPoint(SourceOf(manager), listenOn.Port));
     }
@@ -88,9 +91,7 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
     public string AdvertisedFrom(IPEndPoint listening) =>
         new IPEndPoint(Advertise.Address, Advertise.Port == 0 ? listening.Port : Advertise.Port).ToString();
 
-    /// <summary>
-    /// The host's addresses, IPv4 before IPv6, without loopback, link-local ones and those of container bridges.
-    /// </summary>
+    /// <summary>The host's addresses, IPv4 before IPv6, without loopback and IPv6 link-local ones.</summary>
     public static IReadOnlyList<HostAddress> OfThisHost() =>
     [
         .. NetworkInterface.GetAllNetworkInterfaces()
@@ -101,10 +102,8 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
             .OrderBy(address => address.Address.AddressFamily == AddressFamily.InterNetwork ? 0 : 1),
     ];
 
-    private static IPEndPoint ResolveListen(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host)
-    {
-        return IsExplicit(listen) ? Resolve(listen, Defaults.ClusterPort, host, "--listen-addr") : defaultListen;
-    }
+    private static IPEndPoint ResolveListen(string listen, IPEndPoint defaultListen, IReadOnlyList<HostAddress> host) =>
+        IsExplicit(listen) ? Resolve(listen, Defaults.ClusterPort, host, "--listen-addr") : defaultListen;
 
     private static IPEndPoint Resolve(string text, int defaultPort, IReadOnlyList<HostAddress> host, string flag)
     {
@@ -140,5 +139,4 @@ internal sealed record AddressChoice(IPEndPoint Listen, IPEndPoint Advertise)
         || name.StartsWith("veth", StringComparison.Ordinal);
 }
 
-/// <summary>One address of one network interface.</summary>
 internal sealed record HostAddress(string Interface, IPAddress Address);

@@ -13,17 +13,12 @@ using Orchestrator.Manager.Sessions;
 namespace Orchestrator.Executable.Composition;
 
 /// <summary>The server on the cluster port: HTTP/2 over mutual TLS 1.3.</summary>
-internal sealed class ClusterServer : IAsyncDisposable
+internal sealed class ClusterServer(WebApplication application, IPEndPoint endPoint) : IAsyncDisposable
 {
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
     private const int MaxConnections = 20_000;
 
-    private readonly WebApplication _application;
-
-    private ClusterServer(WebApplication application) => _application = application;
-
     /// <summary>The bound endpoint, with the actual port.</summary>
-    public IPEndPoint EndPoint { get; private init; } = new(IPAddress.None, 0);
+    public IPEndPoint EndPoint => endPoint;
 
     /// <exception cref="IOException">the address cannot be listened on</exception>
     public static async Task<ClusterServer> StartAsync(
@@ -52,13 +47,8 @@ internal sealed class ClusterServer : IAsyncDisposable
             throw new IOException($"cannot listen on {listen}: {exception.Message} Choose another address with "
                 + "--listen-addr, or stop the process that uses this address.", exception);
         }
-        return new ClusterServer(application) { EndPoint = bound!.IPEndPoint! };
+        return new ClusterServer(application, bound!.IPEndPoint!);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        using var limit = new CancellationTokenSource(StopTimeout);
-        await _application.StopAsync(limit.Token);
-        await _application.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => WebServer.ShutDownAsync(application);
 }

@@ -111,7 +111,13 @@ internal sealed class LeaderLoops
         ];
         foreach (var controller in controllers)
         {
-            var loop = CreateControllerLoop(controller);
+            // Each loop has its own instance, because Random is not thread-safe.
+            var random = new Random(RandomNumberGenerator.GetInt32(int.MaxValue));
+            var context = new ControllerContext(_store, _proposer, _context.Time, _context.Ids, random.NextDouble)
+            {
+                Usage = () => Dispatcher.Usage,
+            };
+            var loop = new ControllerLoop(controller, context, _context.Logging.For("Orchestration.ControllerLoop"));
             if (controller is AutoscaleController)
                 _autoscaler = loop;
             loops.Start(controller.Name, loop.RunAsync);
@@ -124,7 +130,8 @@ internal sealed class LeaderLoops
     {
         _remoteProbe = new RemoteDataPathProbe(streams, _context.Time);
         loops.Start("dispatcher", Dispatcher.RunAsync);
-        loops.Start("managers", CreateManagerLoop().RunAsync);
+        loops.Start("managers", new ManagerLoop(
+            _node, _store, _proposer, _context.Logging.For("Managers.ManagerLoop")).RunAsync);
         loops.Start("level", CreateLevelLoop().RunAsync);
         loops.Start("ca", new CaRotationLoop(
             _store, _proposer, _context.Time, _context.Logging.For("Managers.CaRotationLoop")).RunAsync);
@@ -201,22 +208,8 @@ internal sealed class LeaderLoops
         },
         _context.Logging.For("Certificates.CertificateLoop"));
 
-    private ManagerLoop CreateManagerLoop() =>
-        new(_node, _store, _proposer, _context.Logging.For("Managers.ManagerLoop"));
-
     private LevelLoop CreateLevelLoop() => new(
         _node, _store, _fenced,
         (state, level) => FormatMigration.To(level, state, new NetworkId(_context.Ids.Next()), _context.Now),
         _context.Logging.For("Managers.LevelLoop"));
-
-    private ControllerLoop CreateControllerLoop(IController controller)
-    {
-        // Each loop has its own instance, because Random is not thread-safe.
-        var random = new Random(RandomNumberGenerator.GetInt32(int.MaxValue));
-        var context = new ControllerContext(_store, _proposer, _context.Time, _context.Ids, random.NextDouble)
-        {
-            Usage = () => Dispatcher.Usage,
-        };
-        return new ControllerLoop(controller, context, _context.Logging.For("Orchestration.ControllerLoop"));
-    }
 }

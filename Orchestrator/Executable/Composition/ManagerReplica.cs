@@ -24,7 +24,6 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 {
     private readonly HostContext _context;
     private readonly ILogger _logger;
-    private readonly PeerTransport _transport;
 
     // Two groups, because the loops that propose commands must stop before the Raft loop.
     private readonly LoopGroup _raftLoops;
@@ -43,26 +42,23 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         _raftLoops = new LoopGroup(context, _logger);
         _managerLoops = new LoopGroup(context, _logger);
         var connector = ClusterConnector.ForNode(identity, context.Time);
-        _transport = new PeerTransport(
+        Transport = new PeerTransport(
             new PeerContext(connector, context.Time, context.Logging.For("Consensus.Transport.PeerTransport"))
             {
                 Address = address,
             });
-        var raft = context.Options.RaftOf(
-            new DataPaths(context.Options.DataDirectory).Log, identity.Current.NodeId, address);
+        var raft = context.Options.RaftOf(context.Paths.Log, identity.Current.NodeId, address);
         if (context.Options.RaftSnapshotEntries is null)
             raft = raft with { SnapshotEntriesOverride = () => store.Current.Cluster?.Spec.SnapshotInterval };
         Node = RaftNode.Open(
             raft,
             new RaftContext(store, context.Logging.For("Consensus.RaftNode"), context.Time)
             {
-                Transport = _transport, Ids = context.Ids, IfNew = options.IfNew, Format = Transaction.CurrentFormat,
+                Transport = Transport, Ids = context.Ids, IfNew = options.IfNew, Format = Transaction.CurrentFormat,
                 Seal = context.Seal,
             });
         Keys = new KeyFollower(store, Node, context.Seal, context.Logging.For("Roles.KeyFollower"));
-        History = new HistoryStore(
-            new DataPaths(context.Options.DataDirectory).History, context.Time,
-            context.Logging.For("Histories.HistoryStore"));
+        History = new HistoryStore(context.Paths.History, context.Time, context.Logging.For("Histories.HistoryStore"));
         Proposer = new LevelGuard(store, Node);
         Group = new LocalManagerGroup(Node, store);
         Admission = new GroupAdmission(Node, store, connector, context.Logging.For("Managers.GroupAdmission"));
@@ -71,7 +67,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
             context.Logging.For("Managers.GroupEntry"));
         Receiver = new PeerReceiver(() => Node.Status, Node.ReceiveAsync, new PeerOptions())
         {
-            Introduced = _transport.Introduce, Connected = _transport.Connect, IsManager = IsManager,
+            Introduced = Transport.Introduce, Connected = Transport.Connect, IsManager = IsManager,
         };
     }
 
@@ -79,7 +75,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
 
     public RaftNode Node { get; }
 
-    public PeerTransport Transport => _transport;
+    public PeerTransport Transport { get; }
 
     public KeyFollower Keys { get; }
 
@@ -101,8 +97,7 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     /// <summary>This member was permanently removed from the group, so its log may be deleted.</summary>
     public bool WasRemoved { get; private set; }
 
-    /// <summary>There is no other manager.</summary>
-    public bool IsAlone => IsOnlyMember(Node.Status);
+    public bool IsAlone => Node.Status is { Membership.Members: [var only], Self: var self } && only.Id == self;
 
     /// <summary>Null unless this manager is the leader.</summary>
     public Dispatcher? Dispatcher => _leaderLoops?.Dispatcher;
@@ -148,9 +143,14 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
     /// <exception cref="GroupException">the host could not join</exception>
     public Task JoinAsync(CancellationToken ct) => _entry.JoinAsync(ct);
 
-    /// <summary>
-    /// Waits for a leader of a later term, which may be this manager. Returns null when Raft shuts down.
-    /// </summary>
+    public async Task WaitForRemovalAsync(CancellationToken ct)
+    {
+        await foreach (var status in Node.WatchAsync(ct))
+            if (status.IsRemoved || status.Membership.Find(status.Self) is null)
+                return;
+    }
+
+    /// <summary>Waits for a leader of a later term, which may be this manager. Null when Raft shuts down.</summary>
     public async Task<LeaderNotice?> NextLeaderAsync(ulong term, CancellationToken ct)
     {
         await foreach (var status in Node.WatchAsync(ct))
@@ -182,11 +182,8 @@ internal sealed partial class ManagerReplica : IAsyncDisposable
         History.Dispose();
         await _raftLoops.DisposeAsync();
         await Node.DisposeAsync();
-        await _transport.DisposeAsync();
+        await Transport.DisposeAsync();
     }
-
-    private static bool IsOnlyMember(MemberStatus status) =>
-        status.Membership.Members is [var only] && only.Id == status.Self;
 
     private static string RemoteLeaderAddress(MemberStatus status) =>
         status.Leader != status.Self ? status.LeaderMember?.Address ?? "" : "";

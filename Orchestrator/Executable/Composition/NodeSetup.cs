@@ -11,31 +11,15 @@ namespace Orchestrator.Executable.Composition;
 internal static class NodeSetup
 {
     /// <exception cref="ApiException">an address is malformed, or the user must specify one</exception>
-    public static AddressChoice Choose(string listen, string advertise, HostContext context)
+    public static AddressChoice Choose(string listen, string advertise, HostContext context) => AsBadRequest(() =>
     {
-        try
-        {
-            var requested = advertise.Length > 0 ? advertise : context.Options.Advertise;
-            return AddressChoice.From(listen, requested, context.Options.Listen, AddressChoice.OfThisHost());
-        }
-        catch (FormatException exception)
-        {
-            throw ApiException.Bad(exception.Message);
-        }
-    }
+        var requested = advertise.Length > 0 ? advertise : context.Options.Advertise;
+        return AddressChoice.From(listen, requested, context.Options.Listen, AddressChoice.OfThisHost());
+    });
 
     /// <exception cref="ApiException">this host has no such address</exception>
-    public static string ChooseDataAddress(string text)
-    {
-        try
-        {
-            return AddressChoice.DataAddress(text, AddressChoice.OfThisHost());
-        }
-        catch (FormatException exception)
-        {
-            throw ApiException.Bad(exception.Message);
-        }
-    }
+    public static string ChooseDataAddress(string text) =>
+        AsBadRequest(() => AddressChoice.DataAddress(text, AddressChoice.OfThisHost()));
 
     /// <summary>For a joining host. Returns null if the address is to be detected later.</summary>
     /// <exception cref="ApiException">an address is malformed</exception>
@@ -43,10 +27,18 @@ internal static class NodeSetup
     {
         if (advertise.Length > 0)
             return Choose(listen, advertise, context);
-        try
+        return AsBadRequest<AddressChoice?>(() =>
         {
             AddressChoice.Check(listen, context.Options.Listen, AddressChoice.OfThisHost());
             return null;
+        });
+    }
+
+    private static T AsBadRequest<T>(Func<T> parse)
+    {
+        try
+        {
+            return parse();
         }
         catch (FormatException exception)
         {

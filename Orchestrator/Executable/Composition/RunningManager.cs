@@ -59,16 +59,9 @@ internal sealed class RunningManager : IAsyncDisposable
     public string Address { get; }
 
     /// <summary>The address at which this host's own agent reaches the manager.</summary>
-    public string LocalAddress
-    {
-        get
-        {
-            var any = EndPoint.Address.Equals(IPAddress.Any) || EndPoint.Address.Equals(IPAddress.IPv6Any);
-            return new IPEndPoint(any ? IPAddress.Loopback : EndPoint.Address, EndPoint.Port).ToString();
-        }
-    }
+    public string LocalAddress => new IPEndPoint(
+        AddressChoice.IsWildcard(EndPoint.Address) ? IPAddress.Loopback : EndPoint.Address, EndPoint.Port).ToString();
 
-    /// <summary>Registers all routes of the cluster port.</summary>
     /// <param name="self">returns null until the port is open</param>
     public static void MapRoutes(
         IEndpointRouteBuilder routes, StateStore store, Func<RunningManager?> self, HostContext context)
@@ -97,8 +90,7 @@ internal sealed class RunningManager : IAsyncDisposable
         var store = new StateStore();
         var server = await ClusterServer.StartAsync(
             options.Addresses.Listen, identity, context, routes => MapRoutes(routes, store, () => self, context));
-        self = new RunningManager(
-            server, options.Addresses.AdvertisedFrom(server.EndPoint), identity, context);
+        self = new RunningManager(server, options.Addresses.AdvertisedFrom(server.EndPoint), identity, context);
         try
         {
             self._role = ManagerReplica.Start(store, self.Address, options, identity, context, self.Streams);
@@ -142,7 +134,6 @@ internal sealed class RunningManager : IAsyncDisposable
     }
 }
 
-/// <summary>How a manager is set up on this host.</summary>
 internal sealed record ManagerOptions(AddressChoice Addresses)
 {
     /// <summary>The Raft member to create if the log is empty; null for the first member of a new group.</summary>

@@ -15,7 +15,6 @@ using Orchestrator.NodeAgent.Traffic;
 
 namespace Orchestrator.Executable.Composition;
 
-/// <summary>The state and identity with which a node starts.</summary>
 /// <param name="Manager">already running; null for a worker</param>
 internal sealed record RunningNodeContext(StoredNode State, LiveIdentity Identity, RunningManager? Manager);
 
@@ -28,11 +27,9 @@ internal sealed record NodeEvents(Action Removed, Action<NodeIdentity> SaveIdent
 /// <summary>The components that run while this host is in a cluster. Disposing them leaves tasks running.</summary>
 internal sealed class RunningNode : IAsyncDisposable
 {
-    private readonly LiveIdentity _identity;
     private readonly LoopGroup _loops;
     private readonly NodeNetwork _network;
     private readonly IContainerRuntime _runtime;
-    private readonly Agent _agent;
     private readonly PluginHost? _plugins;
     private volatile StoredNode _state;
     private volatile RunningManager? _manager;
@@ -40,8 +37,8 @@ internal sealed class RunningNode : IAsyncDisposable
     private RunningNode(
         RunningNodeContext node, HostContext context, NodeNetwork network, IContainerRuntime runtime, Agent agent)
     {
-        (_state, _identity, _manager) = (node.State, node.Identity, node.Manager);
-        (_network, _runtime, _agent) = (network, runtime, agent);
+        (_state, Identity, _manager) = (node.State, node.Identity, node.Manager);
+        (_network, _runtime, Agent) = (network, runtime, agent);
         _plugins = context.PluginHost;
         _loops = new LoopGroup(context, context.Logging.For("Roles.RunningNode"));
     }
@@ -50,25 +47,24 @@ internal sealed class RunningNode : IAsyncDisposable
 
     public required TrafficMeter Traffic { get; init; }
 
-    public LiveIdentity Identity => _identity;
+    public LiveIdentity Identity { get; }
 
-    public Agent Agent => _agent;
+    public Agent Agent { get; }
 
     /// <summary>Null while this node is a worker.</summary>
     public RunningManager? Manager => _manager;
 
     /// <summary>The <c>ip:port</c> of the managers that the agent knows.</summary>
-    public ImmutableArray<string> KnownManagers => _agent.Managers;
+    public ImmutableArray<string> KnownManagers => Agent.Managers;
 
-    /// <summary>The next step in reconciling this node's Raft membership.</summary>
     public RoleStep NextRoleStep() => new RoleDecision(
-        Identity.Current.Role, _agent.WantedRole, Manager is not null, Manager is { Role.WasRemoved: true })
+        Identity.Current.Role, Agent.WantedRole, Manager is not null, Manager is { Role.WasRemoved: true })
     {
         HasLostData = Manager is { Role.Node.Status.LostData.Length: > 0 },
     }.Next();
 
     /// <summary>The node description that the runtime last reported.</summary>
-    public NodeDescription Description => _agent.Description;
+    public NodeDescription Description => Agent.Description;
 
     public FirewallNeeds OverlayNeeds => _network.ReadFirewallNeeds();
 
@@ -77,7 +73,7 @@ internal sealed class RunningNode : IAsyncDisposable
         Role = Manager is null ? LocalNodeRole.Worker : LocalNodeRole.Manager,
         NodeId = new NodeId(State.NodeId),
         ClusterId = new ClusterId(State.ClusterId),
-        IsDisconnected = _agent.SessionFailure is not null,
+        IsDisconnected = Agent.SessionFailure is not null,
         Address = State.AdvertiseAddress.Length > 0 ? AddressOf(State.AdvertiseAddress) : SourceAddress ?? "",
         Managers = Manager is null
             ? [.. KnownManagers.Select(address => new RemoteManager(null, address))]
@@ -87,12 +83,11 @@ internal sealed class RunningNode : IAsyncDisposable
     public static RunningNode Start(RunningNodeContext node, HostContext context, NodeEvents events)
     {
         var network = NetworkOf(node.State, context);
-        var runtime = RuntimeFactory.Create(
-            node.State.Runtime, new ClusterId(node.State.ClusterId), context, network);
+        var runtime = RuntimeFactory.Create(node.State.Runtime, new ClusterId(node.State.ClusterId), context, network);
         RunningNode? membership = null;
         var options = new AgentOptions
         {
-            DataDirectory = DataPaths.Create(new DataPaths(context.Options.DataDirectory).Agent),
+            DataDirectory = DataPaths.Create(context.Paths.Agent),
             MemoryDirectory = HostMemory.Find(context.Options.DataDirectory),
             Hostname = context.Options.Hostname,
             FormerNodeIds = NodeIdHistory.Record(context.Options.DataDirectory, node.State.NodeId),
@@ -107,7 +102,7 @@ internal sealed class RunningNode : IAsyncDisposable
             Managers = node.Manager is { } manager ? [manager.LocalAddress] : [.. node.State.Managers],
             LocalManager = node.Manager?.LocalAddress,
             HeardManagers = [.. node.Manager?.Role.Others ?? [], .. node.State.Managers],
-            GuestSocket = Path.Combine(new DataPaths(context.Options.DataDirectory).Networks, HelperOptions.GuestFile),
+            GuestSocket = Path.Combine(context.Paths.Networks, HelperOptions.GuestFile),
             NodeRemoved = events.Removed,
             Seal = context.Seal,
             MayTrust = roots => membership?.Manager?.Role.Keys.HasStored(roots) ?? true,
@@ -169,7 +164,7 @@ internal sealed class RunningNode : IAsyncDisposable
     }
 
     /// <inheritdoc cref="Agent.ReadUseAsync"/>
-    public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => _agent.ReadUseAsync(ct);
+    public Task<ImmutableArray<TaskUse>> ReadUseAsync(CancellationToken ct) => Agent.ReadUseAsync(ct);
 
     public RoutedNetwork? FindNetwork(NetworkId id) => _network.Find(id);
 
@@ -178,10 +173,10 @@ internal sealed class RunningNode : IAsyncDisposable
 
     /// <summary>Permanently stops this node's tasks before it leaves.</summary>
     /// <exception cref="RuntimeException">the runtime does not respond</exception>
-    public Task StopTasksAsync(CancellationToken ct) => _agent.StopAllTasksAsync(ct);
+    public Task StopTasksAsync(CancellationToken ct) => Agent.StopAllTasksAsync(ct);
 
     /// <summary>Reconnects the agent after an aborted leave, so that its tasks start again.</summary>
-    public void ResumeSessions() => _agent.ResumeSessions();
+    public void ResumeSessions() => Agent.ResumeSessions();
 
     /// <summary>Switches between manager and worker. The agent keeps running.</summary>
     /// <param name="manager">now owned by this node; the caller takes ownership of the previous one</param>
@@ -191,7 +186,7 @@ internal sealed class RunningNode : IAsyncDisposable
     {
         await _loops.DisposeAsync();
         _plugins?.Assign([]);
-        _agent.Dispose();
+        Agent.Dispose();
         Traffic.Dispose();
         await _runtime.DisposeAsync();
         _network.Dispose();

@@ -33,14 +33,13 @@ internal static partial class RuntimeFactory
         return Process;
     }
 
-    public static IContainerRuntime Create(
-        string kind, ClusterId cluster, HostContext context, INodeNetwork network)
+    public static IContainerRuntime Create(string kind, ClusterId cluster, HostContext context, INodeNetwork network)
     {
         var logger = context.Logging.For($"Runtime.{kind}");
         if (kind == Docker)
         {
             var client = new EngineClient(DockerEndpoint.Parse(EngineOf(context)), context.Time);
-            var imagesFile = Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, "images.json");
+            var imagesFile = Path.Combine(context.Paths.Agent, "images.json");
             return new DockerRuntime(
                 client, cluster, context.Time, logger, new ImageStore(client, imagesFile, context.Time, logger));
         }

@@ -72,9 +72,7 @@ public sealed record DaemonOptions
     /// <summary>Where managers listen for the cluster.</summary>
     public IPEndPoint Listen { get; init; } = new(IPAddress.Any, Defaults.ClusterPort);
 
-    /// <summary>
-    /// The advertise address: IP, IP:PORT or a network interface. If empty, the value from init or join applies.
-    /// </summary>
+    /// <summary>IP, IP:PORT or a network interface. If empty, the value from init or join applies.</summary>
     public string Advertise { get; init; } = "";
 
     /// <summary>Where the managers are found; null if discovery is not used.</summary>
@@ -87,7 +85,6 @@ public sealed record DaemonOptions
 
     public RuntimeChoice Runtime { get; init; }
 
-    /// <summary>Path of the Docker engine's socket.</summary>
     public string DockerSocket { get; init; } = "/var/run/docker.sock";
 
     public ImmutableSortedDictionary<string, string> EngineLabels { get; init; } = StringMap.Empty;
@@ -181,7 +178,6 @@ public sealed record DaemonOptions
         return options;
     }
 
-    /// <summary>The Raft options for a manager on this host.</summary>
     internal RaftNodeOptions RaftOf(string directory, NodeId node, string address) => new()
     {
         Directory = directory,

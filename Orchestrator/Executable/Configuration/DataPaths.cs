@@ -3,8 +3,6 @@ namespace Orchestrator.Executable.Configuration;
 /// <summary>The layout of the daemon's data directory.</summary>
 internal sealed record DataPaths(string Root)
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
     /// <summary>The replicated log and its snapshots.</summary>
     public string Log => Path.Combine(Root, "raft");
 
@@ -36,7 +34,7 @@ internal sealed record DataPaths(string Root)
 
     public static string Create(string path)
     {
-        Directory.CreateDirectory(path, OwnerOnly);
+        Directory.CreateDirectory(path, DurableFile.OwnerOnlyDirectory);
         return path;
     }
 
@@ -44,7 +42,6 @@ internal sealed record DataPaths(string Root)
     public void DeleteMembership()
     {
         foreach (var path in new[] { History, Log, Agent })
-            if (Directory.Exists(path))
-                Directory.Delete(path, recursive: true);
+            DurableFile.DeleteDirectory(path);
     }
 }

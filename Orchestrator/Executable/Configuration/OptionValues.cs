@@ -49,10 +49,9 @@ internal static class OptionValues
     /// <summary><c>IP</c> or <c>IP:PORT</c>; the cluster's port when none is given.</summary>
     public static IPEndPoint EndPoint(string text) => EndPoint(text, Defaults.ClusterPort);
 
-    /// <summary>As <see cref="EndPoint(string)"/>, with the port that is usual for Docker's metrics.</summary>
     public static IPEndPoint MetricsEndPoint(string text) => EndPoint(text, MetricsPort);
 
-    /// <summary>As <see cref="EndPoint(string)"/>, with the web UI port; null for <see cref="Nowhere"/>.</summary>
+    /// <returns>null for <see cref="Nowhere"/></returns>
     public static IPEndPoint? WebUiEndPoint(string text) => text == Nowhere ? null
         : IPEndPoint.TryParse(text, out _) ? EndPoint(text, Defaults.PagePort)
         : throw new FormatException($"expected an IP address, IP:PORT, or {Nowhere}");
@@ -64,7 +63,6 @@ internal static class OptionValues
             ? address
             : throw new FormatException("expected an HTTP or HTTPS URL, such as https://swarm.example.com");
 
-    /// <summary>As <see cref="EndPoint(string)"/>, with the deploy webhook port.</summary>
     public static IPEndPoint HookEndPoint(string text) => EndPoint(text, HookPort);
 
     private static IPEndPoint EndPoint(string text, int defaultPort)
@@ -107,8 +105,7 @@ internal static class OptionValues
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var entries)
             && entries is >= MinSnapshotEntries and <= MaxSnapshotEntries
             ? entries
-            : throw new FormatException(
-                $"expected a whole number from {MinSnapshotEntries} to {MaxSnapshotEntries}");
+            : throw new FormatException($"expected a whole number from {MinSnapshotEntries} to {MaxSnapshotEntries}");
 
     public static T OneOf<T>(string text) where T : struct, Enum =>
         Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase)

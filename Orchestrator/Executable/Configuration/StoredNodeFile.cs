@@ -3,9 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Orchestrator.Executable.Configuration;
 
-/// <summary>
-/// This host's persisted cluster membership. Written last when the host joins and removed first when it leaves.
-/// </summary>
+/// <summary>This host's membership. Written last when the host joins, and removed first when it leaves.</summary>
 public sealed class StoredNode
 {
     public const int CurrentFormat = 1;
@@ -25,9 +23,7 @@ public sealed class StoredNode
     /// <summary>The <c>ip:port</c> at which other nodes reach this node.</summary>
     public string AdvertiseAddress { get; set; } = "";
 
-    /// <summary>
-    /// This host's IP address for overlay traffic; if empty, the address that the managers observe.
-    /// </summary>
+    /// <summary>This host's IP for overlay traffic; if empty, the address that the managers observe.</summary>
     public string DataAddress { get; set; } = "";
 
     /// <summary>The runtime of this host's tasks: <c>docker</c> or <c>process</c>.</summary>

@@ -22,6 +22,8 @@ internal sealed record HostContext(DaemonOptions Options, TimeProvider Time, ILo
 
     public IdSource Ids { get; } = IdSource.Secure;
 
+    public DataPaths Paths => new(Options.DataDirectory);
+
     public DiskSeal Seal { get; } = SealOf(new DataPaths(Options.DataDirectory));
 
     public DateTimeOffset Now => Time.GetUtcNow();

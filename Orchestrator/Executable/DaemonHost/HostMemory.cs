@@ -3,9 +3,7 @@ namespace Orchestrator.Executable.DaemonHost;
 /// <summary>Finds a memory-backed directory for data that must never be written to disk.</summary>
 internal static class HostMemory
 {
-    /// <summary>
-    /// <c>/dev/shm</c> is for containers whose <c>/run</c> is on a disk, and for daemons that are not root.
-    /// </summary>
+    /// <summary><c>/dev/shm</c> is for containers whose <c>/run</c> is on a disk, and for rootless daemons.</summary>
     private static readonly ImmutableArray<string> Candidates =
         Environment.IsPrivilegedProcess ? ["/run/swarmnet", "/dev/shm"] : ["/dev/shm"];
 

@@ -26,6 +26,8 @@ internal static class WebServer
     /// <summary>Bytes of a request that are read ahead of its handler.</summary>
     private const long ConnectionBuffer = 64 * 1024;
 
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+
     /// <param name="bind">supplies the bound socket of each address; null for Kestrel's default</param>
     /// <param name="isOnlyHttp2">HTTP/2 moves every request to the thread pool, so the sockets need not do so too. This
     /// saves several thread switches for each message</param>
@@ -95,6 +97,13 @@ internal static class WebServer
             await application.DisposeAsync();
             throw new OptionException($"{what}: {exception.Message}");
         }
+    }
+
+    public static async ValueTask ShutDownAsync(WebApplication application)
+    {
+        using var limit = new CancellationTokenSource(StopTimeout);
+        await application.StopAsync(limit.Token);
+        await application.DisposeAsync();
     }
 
     /// <summary>The URL for clients, with a trailing slash.</summary>

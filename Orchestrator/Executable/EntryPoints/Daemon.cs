@@ -37,8 +37,7 @@ internal sealed partial class Daemon(HostContext context)
         try
         {
             using var audit = new AuditLog(
-                new DataPaths(context.Options.DataDirectory).Audit, context.Time,
-                context.Logging.For("Security.Audit.AuditLog"));
+                context.Paths.Audit, context.Time, context.Logging.For("Security.Audit.AuditLog"));
             await ServeAsync(context with { Audit = audit }, stop.Token);
         }
         catch (Exception exception) when (exception is OptionException or LogException or IOException
@@ -64,7 +63,7 @@ internal sealed partial class Daemon(HostContext context)
         var directory = DataPaths.Create(context.Options.DataDirectory);
         using var directoryLock = DirectoryLock.Acquire(directory);
         await using var plugins = new PluginHost(
-            new(context.Options.PluginDirectory, new DataPaths(directory).PluginSockets, context.Options.Hostname),
+            new(context.Options.PluginDirectory, context.Paths.PluginSockets, context.Options.Hostname),
             context.Time, context.Logging.For("Plugins.PluginHost"));
         context = context with { PluginHost = plugins };
         await using var auditing = new LoopGroup(context, _logger); // stops after the listeners
@@ -79,7 +78,7 @@ internal sealed partial class Daemon(HostContext context)
         await node.ResumeAsync();
         await using var server = await ApiServer.StartAsync(context, node.Api, sockets);
         await using var metrics = await MetricsServer.StartAsync(context, node.Api);
-        using var certificate = CertificateOf(directory);
+        using var certificate = LoadCertificate();
         await using var remote = await TlsApiServer.StartAsync(context, node.Api, certificate);
         await using var webUi = await WebUiServer.StartAsync(context, node.Api, certificate);
         await using var hooks = await WebhookServer.StartAsync(context, node.Api, certificate);
@@ -139,13 +138,12 @@ internal sealed partial class Daemon(HostContext context)
         }
     }
 
-    /// <summary>The HTTPS certificate for clients that do not trust the cluster's CA.</summary>
-    private WebCertificate CertificateOf(string directory)
+    private WebCertificate LoadCertificate()
     {
         var options = context.Options;
         if (options is not { TlsCertificate: { } path, TlsKey: { } key })
             return WebCertificate.SelfSigned(
-                new DataPaths(directory).WebCertificate, options.Hostname, context.Time, _logger, context.Seal);
+                context.Paths.WebCertificate, options.Hostname, context.Time, _logger, context.Seal);
         try
         {
             return WebCertificate.FromFiles(path, key, context.Time, _logger);

@@ -8,7 +8,6 @@ namespace Orchestrator.Executable.EntryPoints;
 /// <summary>The entry point of the network <see cref="Helper"/>. It detaches from the daemon, like a shim.</summary>
 internal static class NetworkHelperProgram
 {
-    /// <returns>the exit code</returns>
     internal static async Task<int> RunAsync(string[] arguments)
     {
         ShimProcess.Detach();

@@ -13,7 +13,6 @@ namespace Orchestrator.Executable.EntryPoints;
 /// <summary>The entry point of a <see cref="ProxyServer"/>. It drops root before it accepts a connection.</summary>
 internal static class ProxyProgram
 {
-    /// <returns>the exit code</returns>
     internal static async Task<int> RunAsync(string[] arguments)
     {
         try
@@ -93,8 +92,7 @@ internal static class ProxyProgram
             return null;
         try
         {
-            Directory.CreateDirectory(
-                directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            DataPaths.Create(directory);
             if (options.User is { } user && LibC.chown(directory, user, user) != 0)
                 return null;
 

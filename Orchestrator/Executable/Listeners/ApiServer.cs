@@ -9,22 +9,11 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Executable.Listeners;
 
 /// <summary>Serves the API on the host's socket, the sockets for tasks, and optional loopback ports.</summary>
-internal sealed class ApiServer : IAsyncDisposable
+internal sealed class ApiServer(WebApplication application, string socketPath) : IAsyncDisposable
 {
     /// <summary>Owner and group only, because access to the socket gives control of the host.</summary>
     private const UnixFileMode SocketMode = UnixFileMode.UserRead | UnixFileMode.UserWrite
         | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
-
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
-
-    private readonly WebApplication _application;
-    private readonly string _socketPath;
-
-    private ApiServer(WebApplication application, string socketPath)
-    {
-        _application = application;
-        _socketPath = socketPath;
-    }
 
     /// <exception cref="OptionException">an address cannot be listened on</exception>
     public static async Task<ApiServer> StartAsync(HostContext context, ApiContext api, ApiSockets sockets)
@@ -62,9 +51,7 @@ internal sealed class ApiServer : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        using var limit = new CancellationTokenSource(StopTimeout);
-        await _application.StopAsync(limit.Token);
-        await _application.DisposeAsync();
-        File.Delete(_socketPath);
+        await WebServer.ShutDownAsync(application);
+        File.Delete(socketPath);
     }
 }

@@ -23,8 +23,6 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
     /// <summary>Also applies between the handshake and the first request.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
-
     /// <exception cref="Configuration.OptionException">an address cannot be listened on</exception>
     public static async Task<TlsApiServer> StartAsync(HostContext context, ApiContext api, WebCertificate fallback)
     {
@@ -60,14 +58,7 @@ internal sealed partial class TlsApiServer(WebApplication? application) : IAsync
         return new TlsApiServer(application);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (application is null)
-            return;
-        using var limit = new CancellationTokenSource(StopTimeout);
-        await application.StopAsync(limit.Token);
-        await application.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => application is null ? default : WebServer.ShutDownAsync(application);
 
     private static Task CloseUnlessAuthenticated(HttpContext http, RequestDelegate next)
     {

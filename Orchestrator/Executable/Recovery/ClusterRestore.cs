@@ -13,26 +13,16 @@ using Orchestrator.Raft;
 namespace Orchestrator.Executable.Recovery;
 
 /// <summary>Prepares this host to become the only manager of a cluster restored from a backup.</summary>
-internal sealed class ClusterRestore
+internal sealed class ClusterRestore(BackupImage image, StateSnapshot state, NodeIdentity identity)
 {
     /// <summary>The timeout for the whole upload, which blocks other membership commands on this host.</summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromMinutes(10);
 
-    private readonly BackupImage _image;
-    private readonly StateSnapshot _state;
-
-    private ClusterRestore(BackupImage image, StateSnapshot state, NodeIdentity identity)
-    {
-        _image = image;
-        _state = state;
-        Identity = identity;
-    }
-
     /// <summary>A new node identity. Those of the lost managers are not reused.</summary>
-    public NodeIdentity Identity { get; }
+    public NodeIdentity Identity => identity;
 
     /// <inheritdoc cref="Cluster.UnlockKey"/>
-    public string UnlockKey => _state.Cluster!.UnlockKey;
+    public string UnlockKey => state.Cluster!.UnlockKey;
 
     /// <summary>Reads and validates the whole backup without writing anything.</summary>
     /// <exception cref="ApiException">the backup is unusable</exception>
@@ -57,7 +47,8 @@ internal sealed class ClusterRestore
                     ?? throw new InvalidDataException($"its migration was refused: {refusal}");
                 image = BackupImage.Of(state, image.TakenAt);
             }
-            return new ClusterRestore(image, state, IdentityFor(cluster, context));
+            var peer = new PeerIdentity(new NodeId(context.Ids.Next()), NodeRole.Manager, cluster.Id);
+            return new ClusterRestore(image, state, CaRotations.SelfIssue(cluster, peer, context.Now));
         }
         catch (BackupException exception)
         {
@@ -84,13 +75,13 @@ internal sealed class ClusterRestore
             Address = advertise.Port == 0 ? "" : advertise.ToString(),
         };
         var raft = new RaftContext(new StateStore(), NullLogger.Instance, context.Time) { Seal = context.Seal };
-        NewGroup.OfState(options, raft, _image.Index, RecordSerializer.Serialize(_image.State));
+        NewGroup.OfState(options, raft, image.Index, RecordSerializer.Serialize(image.State));
     }
 
     /// <summary>The first log entry after the restored state.</summary>
     public Transaction FirstTransaction(string managerAddress, string runtime, HostContext context)
     {
-        var first = SoleManager.Of(_state, new Node
+        var first = SoleManager.Of(state, new Node
         {
             Id = Identity.NodeId,
             Meta = ObjectMeta.New(context.Now),
@@ -99,21 +90,15 @@ internal sealed class ClusterRestore
             Status = new NodeStatus { Since = context.Now },
             ManagerAddress = managerAddress,
         });
-        var backups = BackupScheduler.AfterRestore(_state, context.Now, context.Ids.Next());
+        var backups = BackupScheduler.AfterRestore(state, context.Now, context.Ids.Next());
         return first with { Changes = [.. first.Changes, .. backups] };
     }
 
     public RestoredCluster Outcome() => new(
-        Identity.NodeId, _image.TakenAt, _state.Services.Count,
-        SoleManager.FormerManagers(_state, Identity.NodeId).Count())
+        Identity.NodeId, image.TakenAt, state.Services.Count,
+        SoleManager.FormerManagers(state, Identity.NodeId).Count())
     {
         AutoLock = UnlockKey.Length > 0,
-        ForkedAt = _state.Cluster!.Forks.LastOrDefault()?.At,
+        ForkedAt = state.Cluster!.Forks.LastOrDefault()?.At,
     };
-
-    private static NodeIdentity IdentityFor(Cluster cluster, HostContext context)
-    {
-        var peer = new PeerIdentity(new NodeId(context.Ids.Next()), NodeRole.Manager, cluster.Id);
-        return CaRotations.SelfIssue(cluster, peer, context.Now);
-    }
 }

@@ -32,8 +32,7 @@ internal static class ForcedAddress
     {
         if (command.AdvertiseAddress.Length > 0)
             return command.AdvertiseAddress;
-        var isSpecific = IPEndPoint.TryParse(listen, out var endPoint)
-            && !endPoint.Address.Equals(IPAddress.Any) && !endPoint.Address.Equals(IPAddress.IPv6Any);
+        var isSpecific = IPEndPoint.TryParse(listen, out var endPoint) && !AddressChoice.IsWildcard(endPoint.Address);
         return isSpecific ? "" : IPEndPoint.Parse(state.AdvertiseAddress).Address.ToString();
     }
 

@@ -22,14 +22,14 @@ internal static partial class ForcedCluster
         var store = new StateStore();
         var options = new RaftNodeOptions
         {
-            Directory = new DataPaths(context.Options.DataDirectory).Log,
+            Directory = context.Paths.Log,
             Node = state.NodeId,
             Address = state.AdvertiseAddress,
         };
         NewGroup.OfMember(options, new RaftContext(store, logger, context.Time) { Seal = context.Seal },
             () => RecordSerializer.Serialize(SoleManager.Of(store.Current, ManagerIn(store.Current, state))));
         // The agent must connect to the local manager, not to former ones that may have removed this node.
-        DurableFile.Remove(Path.Combine(new DataPaths(context.Options.DataDirectory).Agent, AgentStateFile.Name));
+        DurableFile.Remove(Path.Combine(context.Paths.Agent, AgentStateFile.Name));
         LogMade(logger, state.ClusterId, state.NodeId, store.Current.Index);
     }
 

@@ -6,7 +6,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Executable.WebUi;
 
-/// <summary>Serves the web UI's static files.</summary>
 internal sealed class FileEndpoints(WebUiFiles files)
 {
     public const string Kind = "web-ui-file";

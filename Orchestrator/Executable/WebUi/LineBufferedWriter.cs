@@ -22,21 +22,18 @@ internal sealed class LineBufferedWriter(Action<string> emit) : TextWriter
         {
             _text.Append(buffer);
             if (buffer.Contains('\n'))
-                Emit();
+                Flush();
         }
     }
 
     public override void Flush()
     {
         lock (_lock)
-            Emit();
-    }
-
-    private void Emit()
-    {
-        if (_text.Length == 0)
-            return;
-        emit(_text.ToString());
-        _text.Clear();
+        {
+            if (_text.Length == 0)
+                return;
+            emit(_text.ToString());
+            _text.Clear();
+        }
     }
 }

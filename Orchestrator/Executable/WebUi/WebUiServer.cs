@@ -17,14 +17,8 @@ using Orchestrator.Manager.Api.WebUi;
 namespace Orchestrator.Executable.WebUi;
 
 /// <summary>The web UI listener: static files, commands, and the API under <c>/api</c>.</summary>
-internal sealed partial class WebUiServer : IAsyncDisposable
+internal sealed partial class WebUiServer(WebApplication? application) : IAsyncDisposable
 {
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
-
-    private readonly WebApplication? _application;
-
-    private WebUiServer(WebApplication? application) => _application = application;
-
     /// <exception cref="OptionException">the configured address cannot be listened on</exception>
     public static async Task<WebUiServer> StartAsync(HostContext context, ApiContext api, WebCertificate certificate)
     {
@@ -82,14 +76,7 @@ internal sealed partial class WebUiServer : IAsyncDisposable
         return application;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_application is null)
-            return;
-        using var limit = new CancellationTokenSource(StopTimeout);
-        await _application.StopAsync(limit.Token);
-        await _application.DisposeAsync();
-    }
+    public ValueTask DisposeAsync() => application is null ? default : WebServer.ShutDownAsync(application);
 
     [LoggerMessage(LogLevel.Information, "the web UI is served on {Address}: run swarmnet ui to open it")]
     private static partial void LogServes(ILogger logger, string address);

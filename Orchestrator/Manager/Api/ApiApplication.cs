@@ -74,7 +74,6 @@ public static class ApiApplication
     public static void UseFreshnessGate(IApplicationBuilder app, ApiContext context) =>
         app.Use(next => new FreshnessGate(next, context).InvokeAsync);
 
-    /// <summary>Registers all routes of the API. A new resource adds one line here.</summary>
     public static void MapRoutes(IEndpointRouteBuilder app, ApiContext context, TimeProvider time)
     {
         var always = app.MapGroup("").AnswersAlways();

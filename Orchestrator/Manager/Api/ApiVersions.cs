@@ -27,18 +27,13 @@ internal static class ApiVersions
         var version = end < 0 ? path.AsSpan(2) : path.AsSpan(2, end - 2);
         if (!Version.TryParse(version, out var parsed))
             return;
-        Check(parsed);
+        if (parsed > new Version(1, Newest))
+            throw ApiException.Bad(
+                $"client version {parsed} is too new. Maximum supported API version is {Text(Newest)}");
+        if (parsed < new Version(1, Oldest))
+            throw ApiException.Bad($"client version {parsed} is too old. Minimum supported API version is "
+                + $"{Text(Oldest)}, please upgrade your client to a newer version");
         rest = end < 0 ? "/" : path[end..];
         minor = parsed.Minor;
-    }
-
-    private static void Check(Version requested)
-    {
-        if (requested > new Version(1, Newest))
-            throw ApiException.Bad(
-                $"client version {requested} is too new. Maximum supported API version is {Text(Newest)}");
-        if (requested < new Version(1, Oldest))
-            throw ApiException.Bad($"client version {requested} is too old. Minimum supported API version is "
-                + $"{Text(Oldest)}, please upgrade your client to a newer version");
     }
 }

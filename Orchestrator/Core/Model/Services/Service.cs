@@ -15,9 +15,7 @@ public sealed record Service : IStoreObject, INamespaced
     /// <summary>Number of the revision that holds <see cref="Spec"/>: 1, 2, … for each accepted change.</summary>
     [Key(3)] public ulong Revision { get; init; } = 1;
 
-    /// <summary>
-    /// The revision whose template and endpoint equal the current ones: a task of another one is out of date.
-    /// </summary>
+    /// <summary>The revision with the current template and endpoint. A task of another one is out of date.</summary>
     [Key(4)] public ulong TemplateRevision { get; init; } = 1;
 
     /// <summary>The revision that a rollback returns to; null when there is none.</summary>
@@ -25,9 +23,7 @@ public sealed record Service : IStoreObject, INamespaced
 
     [Key(6)] public UpdateStatus? UpdateStatus { get; init; }
 
-    /// <summary>
-    /// Registry credentials as the client sent them (base64url JSON). A secret: never shown, never logged.
-    /// </summary>
+    /// <summary>Registry credentials as the client sent them (base64url JSON). Never shown or logged.</summary>
     [Key(7)] public string RegistryAuth { get; init; } = "";
 
     /// <summary>One per network; empty with DNS round robin.</summary>
@@ -111,7 +107,7 @@ public sealed record UpdateStatus
 
     /// <summary>
     /// The <see cref="Service.TemplateRevision"/> before the update. It is known to work, so a failed update rolls back
-    /// to it. Null under an older leader.
+    /// to it. Null under a leader of version 0.1.
     /// </summary>
     [Key(4)] public ulong? From { get; init; }
 
@@ -138,7 +134,6 @@ public sealed record UpdateStatus
     /// <summary>No further task is replaced until the update is resumed or rolled back.</summary>
     public bool IsPaused => State is UpdateState.Paused or UpdateState.RollbackPaused;
 
-    /// <summary>Replaces the message together with its reason.</summary>
     public UpdateStatus WithMessage(string message, UpdateReason reason = UpdateReason.None) =>
         this with { Message = message, StoredReason = reason, StoredWait = "" };
 }

@@ -25,7 +25,7 @@ public sealed record ServiceSpec
 
     /// <summary>
     /// Its schedule is due when either the day of month or the weekday matches. Managers set it when a schedule is
-    /// written, so schedules stored by earlier versions still require both. Not part of the API.
+    /// written, so schedules stored by version 0.2 still require both. Not part of the API.
     /// </summary>
     [Key(7)] public bool MatchesEitherDay { get; init; }
 
@@ -40,12 +40,11 @@ public sealed record ServiceSpec
 
     /// <summary>
     /// Its <see cref="DefaultOrder"/> may be start-first. Managers set it when a service is created, so services stored
-    /// by earlier versions keep stop-first. Not part of the API.
+    /// by version 0.3 or earlier keep stop-first. Not part of the API.
     /// </summary>
     [Key(10)] public bool HasAutomaticOrder { get; init; }
 }
 
-/// <summary>The template for the service's tasks.</summary>
 [MessagePackObject]
 public sealed record TaskTemplate
 {
@@ -145,9 +144,7 @@ public sealed record RestartPolicy
 {
     [Key(0)] public RestartCondition? Condition { get; init; }
 
-    /// <summary>
-    /// Delay of the first restart; repeated failures double it, see <see cref="Defaults.RestartDelayCap"/>.
-    /// </summary>
+    /// <summary>Before the first restart. Failures double it, up to <see cref="Defaults.RestartDelayCap"/>.</summary>
     [Key(1)] public TimeSpan? Delay { get; init; }
 
     /// <summary>0 = without limit.</summary>

@@ -35,22 +35,16 @@ public static class StartOrder
 
     private static ParsedValue<ImmutableArray<StartAfter>> Parse(string text)
     {
-        var parts = Parts(text).ToArray();
-        var expected = parts.Length > MaxServices ? $"at most {MaxServices} services"
-            : parts.Any(part => part.Service.Length == 0 || part.Condition < 0)
-                ? "a comma-separated list of SERVICE, SERVICE:healthy or SERVICE:completed"
-                : null;
-        return new(
-            [.. parts.Select(part => new StartAfter(part.Service, (StartCondition)Math.Max(0, part.Condition)))],
-            expected);
+        var parts = text.Split(',', StringSplitOptions.TrimEntries).Select(SplitCondition).ToArray();
+        ImmutableArray<StartAfter> dependencies =
+            [.. parts.Select(part => new StartAfter(part.Service, (StartCondition)Math.Max(0, part.Condition)))];
+        if (parts.Length > MaxServices)
+            return new(dependencies, $"at most {MaxServices} services");
+        if (parts.Any(part => part.Service.Length == 0 || part.Condition < 0))
+            return new(dependencies, "a comma-separated list of SERVICE, SERVICE:healthy or SERVICE:completed");
+        return new(dependencies);
     }
 
-    private static IEnumerable<(string Service, int Condition)> Parts(string text)
-    {
-        foreach (var part in text.Split(',', StringSplitOptions.TrimEntries))
-        {
-            var colon = part.IndexOf(':', StringComparison.Ordinal);
-            yield return colon < 0 ? (part, 0) : (part[..colon], Array.IndexOf(Conditions, part[(colon + 1)..]));
-        }
-    }
+    private static (string Service, int Condition) SplitCondition(string item) =>
+        item.Split(':', 2) is [var service, var name] ? (service, Array.IndexOf(Conditions, name)) : (item, 0);
 }

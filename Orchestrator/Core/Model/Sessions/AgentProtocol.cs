@@ -24,7 +24,7 @@ public sealed record AgentHello : AgentMessage
     /// <summary>The agent can read a <see cref="StreamInvitation"/>.</summary>
     [Key(2)] public bool SupportsStreams { get; init; }
 
-    /// <summary>Null from an agent that cannot follow a CA rotation. A change starts a new session.</summary>
+    /// <summary>Null from version 0.2 and earlier, which cannot rotate the CA. A change starts a new session.</summary>
     [Key(3)] public NodeTls? Tls { get; init; }
 }
 
@@ -81,9 +81,7 @@ public sealed record SessionSettings : ManagerMessage
     /// <summary>Every manager's <c>ip:port</c>, for the next connection.</summary>
     [Key(1)] public ImmutableArray<string> Managers { get; init; } = [];
 
-    /// <summary>
-    /// The node's desired role; null if unspecified. A certificate with another role must be renewed.
-    /// </summary>
+    /// <summary>The node's desired role; null if unspecified. A certificate of another role must be renewed.</summary>
     [Key(2)] public NodeRole? Role { get; init; }
 
     /// <summary>Identifies the Raft group; changes after a restore or a forced recovery. 0 if unspecified.</summary>
@@ -96,8 +94,8 @@ public sealed record SessionSettings : ManagerMessage
     [Key(5)] public TrustSettings? Trust { get; init; }
 
     /// <summary>
-    /// The time between two of the agent's <see cref="UsageReport"/> messages. Zero from an older leader, which can
-    /// read neither those nor an <see cref="ActivationRequest"/>.
+    /// The time between two of the agent's <see cref="UsageReport"/> messages. Zero from version 0.2 and earlier, which
+    /// can read neither those nor an <see cref="ActivationRequest"/>.
     /// </summary>
     [Key(6)] public TimeSpan UsagePeriod { get; init; }
 }
@@ -207,7 +205,7 @@ public sealed record Assignment
     /// <inheritdoc cref="ServiceTask.StartsAfter"/>
     [Key(27)] public TaskId? StartsAfter { get; init; }
 
-    /// <summary>The leader responds to requests for images that the node cannot pull. An older one does not.</summary>
+    /// <summary>Since version 0.4: the leader responds to requests for images that the node cannot pull.</summary>
     [Key(28)] public bool OffersPeerImages { get; init; }
 
     /// <summary>
@@ -286,7 +284,6 @@ public sealed record LogCancel : ManagerMessage
 [MessagePackObject]
 public sealed record NodeRemoved : ManagerMessage;
 
-/// <summary>Selects the part of a log to return.</summary>
 [MessagePackObject]
 public sealed record LogOptions
 {
@@ -296,14 +293,14 @@ public sealed record LogOptions
 
     [Key(2)] public bool Follow { get; init; }
 
-    /// <summary>Only lines at or after this moment.</summary>
+    /// <summary>Inclusive.</summary>
     [Key(3)] public DateTimeOffset? Since { get; init; }
 
     /// <summary>Last lines of each task; -1 = all.</summary>
     [Key(4)] public int Tail { get; init; } = -1;
 
     /// <summary>
-    /// Requests usage instead of logs: one line per task with its current <see cref="ContainerStats"/>. An older agent
+    /// Requests usage instead of logs: one line per task with its current <see cref="ContainerStats"/>. Version 0.1
     /// ignores this and sends the log, so also request zero log lines.
     /// </summary>
     [Key(5)] public bool Use { get; init; }

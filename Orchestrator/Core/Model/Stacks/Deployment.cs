@@ -20,7 +20,7 @@ public sealed record Deployment
     /// <summary>The services were all ready once, even if a later submission has failed.</summary>
     [Key(4)] public bool WasReady { get; init; }
 
-    /// <summary>Why it has failed.</summary>
+    /// <summary>The reason for a failure.</summary>
     [Key(5)] public string Message { get; init; } = "";
 
     /// <summary>The number of the revision that has superseded it.</summary>

@@ -25,7 +25,7 @@ public sealed record StackRevision : IStoreObject, INamespaced
     /// <summary>It was interrupted, or has failed without ever being ready.</summary>
     [Key(6)] public bool HasFailed { get; init; }
 
-    /// <summary>Other commands or an earlier version left the stack in this state.</summary>
+    /// <summary>Other commands, or version 0.3 or earlier, left the stack in this state.</summary>
     [Key(7)] public bool IsExternal { get; init; }
 
     /// <summary>Null unless a rollback created it.</summary>

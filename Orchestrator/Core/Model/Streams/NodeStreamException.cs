@@ -12,6 +12,6 @@ internal sealed class NodeStreamException(string message) : Exception(message)
             _ => "the cluster has no leader; retry in a moment",
         }) => IsUnsupported = outcome == InviteOutcome.Unsupported;
 
-    /// <summary>The agent or the leader predates streams, so the caller may fall back to an older protocol.</summary>
+    /// <summary>The agent or leader runs version 0.2 or earlier, so the caller may use the session instead.</summary>
     public bool IsUnsupported { get; }
 }

@@ -42,7 +42,7 @@ public enum InviteOutcome
 
     NodeDown = 3,
 
-    /// <summary>The agent or the leader runs a version without streams.</summary>
+    /// <summary>The agent or the leader runs version 0.2 or earlier, which has no streams.</summary>
     Unsupported = 4,
 }
 

@@ -73,7 +73,7 @@ public sealed record ServiceTask : IStoreObject
     /// <summary>One address per network, assigned at placement and held while the task holds resources.</summary>
     [Key(12)] public ImmutableArray<NetworkAddress> Addresses { get; init; } = [];
 
-    /// <summary>When the task was first reported running; null before that, or under an older leader.</summary>
+    /// <summary>When the task was first reported running; null before that, or under a leader of version 0.1.</summary>
     [Key(13)] public DateTimeOffset? RunningSince { get => _runningSince.Value; init => _runningSince = new(value); }
 
     /// <summary>The node that a task of a global service or job is bound to; otherwise null.</summary>
@@ -226,9 +226,7 @@ public sealed record RestartRecord
     /// <summary>The slot's consecutive restarts without a stable run. A move keeps the count.</summary>
     [Key(2)] public int Failures { get; init; }
 
-    /// <summary>
-    /// The times of the restarts that count against the policy's attempts, within its window, newest last.
-    /// </summary>
+    /// <summary>The restarts that count against the policy's attempts, within its window, newest last.</summary>
     [Key(3)] public ImmutableArray<DateTimeOffset> Attempts { get; init; } = [];
 
     /// <summary>When a new task of the slot last failed while an update was under way; null when none did.</summary>

@@ -38,7 +38,6 @@ public enum StopCause
 
     ScaleDown = 12,
 
-    /// <summary>The service was removed.</summary>
     Removal = 13,
 
     /// <summary>A user deleted the pod.</summary>
@@ -56,7 +55,6 @@ public enum StopCause
     /// <summary>A backup or a move of its volume.</summary>
     VolumeCopy = 18,
 
-    /// <summary>A restore of its volume.</summary>
     Restore = 19,
 
     /// <summary>A move or restore has already taken the task out of service, and now needs a new container.</summary>

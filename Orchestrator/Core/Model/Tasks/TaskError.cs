@@ -40,13 +40,13 @@ public enum TaskErrorKind
     EngineEvent = 4,
 }
 
-/// <summary>What protects the clients from a new task during its <see cref="Assignment.Trial"/>.</summary>
+/// <summary>What keeps requests from failing during a new task's <see cref="Assignment.Trial"/> (probation).</summary>
 public enum TrialHolder
 {
     None = 0,
     Node = 1,
     Leader = 2,
 
-    /// <summary>The task already runs, and a standby covers it. See <see cref="Assignment.HasStandby"/>.</summary>
+    /// <summary>The task already serves, and the old task stays as a standby.</summary>
     Standby = 3,
 }

@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Model;
 
-/// <summary>How a running task is probed.</summary>
 public enum ProbeKind
 {
     /// <summary>A shell command inside the task; exit code 0 is a success.</summary>

@@ -16,7 +16,6 @@ public sealed record TaskStatus
     /// <summary>When the state was observed, by the clock of the observer.</summary>
     [Key(1)] public DateTimeOffset Timestamp { get => new(_ticks, TimeSpan.Zero); init => _ticks = value.UtcTicks; }
 
-    /// <summary>A human-readable description of the state.</summary>
     [Key(2)] public string Message { get; init; } = "";
 
     /// <summary>Why the task is stuck or has failed; otherwise empty.</summary>
@@ -114,7 +113,7 @@ public sealed record TaskStatus
 
     public TrialHolder Trial => StoredTrial == TrialHolder.None ? ReleasedTexts.TrialOf(this) : StoredTrial;
 
-    /// <summary>The task has run, but its node has not confirmed that it has passed its trial.</summary>
+    /// <summary>The task has run, but its node has not confirmed that it has passed its trial (probation).</summary>
     public bool IsOnTrial => StoredTrial == TrialHolder.Standby;
 
     /// <summary>Unlike <see cref="State"/>, it returns to Starting while the task restarts.</summary>

@@ -2,7 +2,6 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>The resource usage of one running task.</summary>
 /// <param name="TaskName"><c>service.slot.taskid</c></param>
 public sealed record TaskUse(TaskId TaskId, string ServiceName, string TaskName, ContainerStats Stats)
 {

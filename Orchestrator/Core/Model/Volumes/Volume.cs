@@ -47,7 +47,7 @@ public sealed record Volume : IStoreObject, INamespaced
     /// <summary>The last failover to this copy, or why its removal failed. Each new text becomes an event.</summary>
     [Key(12)] public string Warning { get; init; } = "";
 
-    /// <summary>The reservation of this copy by an operation such as a move; null if there is none.</summary>
+    /// <summary>Reserves this copy for an operation such as a move; null if there is none.</summary>
     [Key(13)] public VolumeHold? Hold { get; init; }
 
     /// <summary>A move or a restore has not finished filling it. It is also stale, and never used.</summary>

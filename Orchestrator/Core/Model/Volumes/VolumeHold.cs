@@ -2,9 +2,7 @@ using MessagePack;
 
 namespace Orchestrator.Core.Model;
 
-/// <summary>
-/// A hold reserves a copy of a volume for one operation. Reset, removal and other operations are refused.
-/// </summary>
+/// <summary>A hold reserves a volume's copy for one operation. Reset, removal and others are refused.</summary>
 [MessagePackObject]
 public sealed record VolumeHold
 {

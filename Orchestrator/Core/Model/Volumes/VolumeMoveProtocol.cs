@@ -32,7 +32,7 @@ public sealed record PrefetchedImage
 
     [Key(2)] public bool MayPull { get; init; }
 
-    /// <summary>The service that runs the image; null from a leader that offers no copies from peers.</summary>
+    /// <summary>The service that runs the image; null from version 0.3, which offers no copies from peers.</summary>
     [Key(3)] public ServiceId? Service { get; init; }
 
     [Key(4)] public string Namespace { get; init; } = "";

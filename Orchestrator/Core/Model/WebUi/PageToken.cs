@@ -16,7 +16,6 @@ public sealed record PageToken : IStoreObject
 
     [Key(3)] public DateTimeOffset ExpiresAt { get; init; }
 
-    /// <summary>Whether the token is read-only.</summary>
     [Key(4)] public bool LooksOnly { get; init; }
 
     public string Key => Id;

@@ -86,7 +86,7 @@ public sealed record NatsSettings
 [MessagePackObject]
 public sealed record HookProgress
 {
-    /// <summary>All events up to this cursor are processed, except those deferred in <see cref="Aside"/>.</summary>
+    /// <summary>All events up to this cursor are processed, except the <see cref="Aside"/> ones.</summary>
     [Key(0)] public EventPlace Done { get; init; } = EventPlace.Beginning;
 
     /// <summary>The delivery that blocks the queue because an attempt has failed; otherwise null.</summary>
@@ -101,7 +101,7 @@ public sealed record HookProgress
     /// <summary>The most recent finished deliveries, newest last.</summary>
     [Key(3)] public ImmutableArray<HookDelivery> Past { get; init; } = [];
 
-    /// <summary>Events whose redelivery was requested.</summary>
+    /// <summary>The cursors of the events that a user wants delivered again.</summary>
     [Key(4)] public ImmutableArray<EventPlace> Again { get; init; } = [];
 }
 
@@ -134,7 +134,6 @@ public sealed record HookDelivery
     /// <summary>The HTTP status of the last response; 0 if there was none.</summary>
     [Key(9)] public int Status { get; init; }
 
-    /// <summary>Why the last attempt failed.</summary>
     [Key(10)] public string Error { get; init; } = "";
 }
 

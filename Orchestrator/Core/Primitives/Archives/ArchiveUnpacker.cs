@@ -15,10 +15,8 @@ namespace Orchestrator.Core.Primitives.Archives;
 [SupportedOSPlatform("linux")]
 internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-
-    private const UnixFileMode DefaultMode = OwnerOnly | UnixFileMode.GroupRead | UnixFileMode.GroupExecute
-        | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+    private const UnixFileMode DefaultMode = DurableFile.OwnerOnlyDirectory | UnixFileMode.GroupRead
+        | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
 
     private readonly byte[] _buffer = new byte[TaskFrame.MaxPayloadBytes];
     private readonly string _temporary = $".swarmnet-{Path.GetRandomFileName()}";
@@ -130,21 +128,11 @@ internal sealed class ArchiveUnpacker(bool keepsOwners, Action<string> warn)
         using var parent = OpenDirectory(root, path[..^1], DefaultMode);
         if (isDirectory)
         {
-            OpenChild(parent, path, OwnerOnly).Dispose();
+            OpenChild(parent, path, DurableFile.OwnerOnlyDirectory).Dispose();
             _directories.Add((path, entry));
             return;
         }
-
-        ReplaceFile(root, parent, entry, path, map);
-    }
-
-    /// <summary>
-    /// Creates the entry under a temporary name and renames it. The rename replaces a link instead of following it,
-    /// and a failed copy leaves the previous file intact.
-    /// </summary>
-    private void ReplaceFile(
-        SafeFileHandle root, SafeFileHandle parent, TarEntry entry, string[] path, Func<string[], string[]> map)
-    {
+        // Renaming a temporary file replaces a link instead of following it, and a failure keeps the previous file.
         try
         {
             switch (entry.EntryType)

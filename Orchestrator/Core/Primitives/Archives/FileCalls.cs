@@ -5,7 +5,6 @@ using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-/// <summary>A file's metadata from <c>statx</c>.</summary>
 internal sealed record FileStat(PathKind Kind, UnixFileMode Mode, int User, int Group, DateTimeOffset Modified)
 {
     /// <summary>Device and inode; null unless the file has several hard links.</summary>

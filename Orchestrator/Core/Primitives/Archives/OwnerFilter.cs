@@ -3,9 +3,7 @@ using System.Text;
 
 namespace Orchestrator.Core.Primitives.Archives;
 
-/// <summary>
-/// Rewrites the owners in a streamed GNU tar archive. A tar writer would buffer each file of such a stream.
-/// </summary>
+/// <summary>Rewrites the owners in a streamed GNU tar archive. A tar writer would buffer each of its files.</summary>
 /// <param name="ownerOf">returns the owner for an entry's name; null leaves the entry unchanged</param>
 internal sealed class OwnerFilter(Func<string, (uint User, uint Group)?> ownerOf)
 {

@@ -6,23 +6,17 @@ using System.Runtime.Intrinsics;
 namespace Orchestrator.Core.Primitives.Collections;
 
 /// <summary>A key whose first characters (its head) are packed in a number. Most comparisons read no string.</summary>
-internal readonly struct SortKey
+internal readonly struct SortKey(string text)
 {
     private const int Characters = 8;
 
     /// <summary>Characters from this value up cannot be encoded in one byte, and end the head.</summary>
     private const char FirstWideChar = (char)0xFF;
 
-    public SortKey(string text)
-    {
-        Text = text;
-        Head = HeadOf(text);
-    }
-
-    public string Text { get; }
+    public string Text { get; } = text;
 
     /// <summary>Never greater than the head of a key that sorts after this one.</summary>
-    public ulong Head { get; }
+    public ulong Head { get; } = HeadOf(text);
 
     /// <summary>Ordinal order.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

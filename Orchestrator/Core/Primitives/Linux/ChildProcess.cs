@@ -37,7 +37,6 @@ internal sealed class ChildProcess : IDisposable
     /// <exception cref="System.ComponentModel.Win32Exception">the process cannot be started</exception>
     public static ChildProcess Start(ProcessStartInfo start) => new(start);
 
-    /// <summary>Redirects the standard streams.</summary>
     public static ProcessStartInfo Piped(string program, IEnumerable<string> arguments, bool inheritsErrors = false) =>
         new(program, arguments)
         {

@@ -218,7 +218,6 @@ public sealed class TemplateLexer
 public sealed class TemplateException(string problem, int position)
     : Exception($"{problem} (at character {position + 1})")
 {
-    /// <summary>Zero-based.</summary>
     public int Position { get; } = position;
 
     /// <summary>The message without its position.</summary>

@@ -1,6 +1,5 @@
 namespace Orchestrator.Core.Primitives.Templates;
 
-/// <summary>A node of a template's syntax tree.</summary>
 /// <param name="Position">index of its first character in the template, from 0</param>
 internal abstract record TemplateNode(int Position);
 

@@ -3,25 +3,16 @@ using System.Globalization;
 namespace Orchestrator.Core.Primitives.Templates;
 
 /// <summary>A recursive descent parser for a subset of Go's text/template. The dot is the current value.</summary>
-internal sealed class TemplateParser
+internal sealed class TemplateParser(string source, bool isPortable, Action<TemplateNode> check)
 {
-    private readonly ImmutableArray<TemplatePiece> _pieces;
-    private readonly bool _isPortable;
-    private readonly Action<TemplateNode> _check;
+    private readonly ImmutableArray<TemplatePiece> _pieces = TemplateLexer.Split(source, isPortable);
     private int _nextPiece;
     private TemplateAction _action = new([], 0, 0);
     private int _nextToken;
 
-    private TemplateParser(string text, bool isPortable, Action<TemplateNode> check)
-    {
-        _pieces = TemplateLexer.Split(text, isPortable);
-        _isPortable = isPortable;
-        _check = check;
-    }
+    private int MaxBlockDepth => isPortable ? 200 : 32;
 
-    private int MaxBlockDepth => _isPortable ? 200 : 32;
-
-    private int MaxParenthesisDepth => _isPortable ? 16 : 32;
+    private int MaxParenthesisDepth => isPortable ? 16 : 32;
 
     private TemplateToken? Next => _nextToken < _action.Tokens.Length ? _action.Tokens[_nextToken] : null;
 
@@ -32,7 +23,7 @@ internal sealed class TemplateParser
         null => false,
         { Kind: TemplateTokenKind.Text or TemplateTokenKind.Field } => true,
         { Kind: TemplateTokenKind.Punctuation, Text: var text } => text == "(",
-        _ => !_isPortable,
+        _ => !isPortable,
     };
 
     /// <param name="isPortable">accept exactly the syntax that released nodes accept, because another node may expand
@@ -67,7 +58,7 @@ internal sealed class TemplateParser
             var word = Next is { Kind: TemplateTokenKind.Name } name ? name.Text : null;
             if (word is "else" or "end")
                 closer = Take().Text;
-            else if (word == "if" || (!_isPortable && word is "range" or "with"))
+            else if (word == "if" || (!isPortable && word is "range" or "with"))
                 nodes.Add(ParseBlock(depth + 1));
             else
                 nodes.Add(ParseRestOfAction());
@@ -77,7 +68,7 @@ internal sealed class TemplateParser
 
     private BlockNode ParseBlock(int depth)
     {
-        var position = _isPortable ? _action.Position : Position;
+        var position = isPortable ? _action.Position : Position;
         if (depth > MaxBlockDepth)
             throw new TemplateException($"more than {MaxBlockDepth} nested blocks", position);
         var keyword = Take().Text;
@@ -87,7 +78,7 @@ internal sealed class TemplateParser
         if (closer == "else")
         {
             // A chained block consumes the {{end}} of both. Released nodes do not check the token kind of its "if".
-            if (_isPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" })
+            if (isPortable ? Next is { Text: "if" } : Next is { Kind: TemplateTokenKind.Name, Text: "if" or "with" })
                 return block with { Else = [ParseBlock(depth + 1)] };
             if (Next is not null)
                 throw new TemplateException("nothing can follow else", Position);
@@ -95,11 +86,11 @@ internal sealed class TemplateParser
         }
         return closer switch
         {
-            null when _isPortable => throw new TemplateException(
+            null when isPortable => throw new TemplateException(
                 "the condition is not closed: {{end}} is missing", position),
             null => throw new TemplateException("{{" + keyword + "}} is never closed by {{end}}", position),
             "else" => throw new TemplateException("a condition can have only one else", _action.Position),
-            _ when _isPortable && Next is not null => throw new TemplateException("nothing can follow end", Position),
+            _ when isPortable && Next is not null => throw new TemplateException("nothing can follow end", Position),
             _ => block,
         };
     }
@@ -137,7 +128,7 @@ internal sealed class TemplateParser
     {
         var position = Position;
         if (Next is { Kind: TemplateTokenKind.Name, Text: var name }
-            && (_isPortable || name is not ("true" or "false")))
+            && (isPortable || name is not ("true" or "false")))
         {
             _nextToken++;
             var arguments = ImmutableArray.CreateBuilder<TemplateNode>();
@@ -150,7 +141,7 @@ internal sealed class TemplateParser
         var node = IsAtOperand ? ParseOperand(depth) : throw Unexpected();
         if (piped is not null)
         {
-            node = !_isPortable && node is CallNode call
+            node = !isPortable && node is CallNode call
                 ? call with { Arguments = call.Arguments.Add(piped) }
                 : throw new TemplateException("only a function can follow |", position);
         }
@@ -184,8 +175,8 @@ internal sealed class TemplateParser
     {
         var node = ParsePipeline(depth);
         if (!Accept(")"))
-            throw new TemplateException(_isPortable ? "the parenthesis is not closed" : "( is never closed", position);
-        return !_isPortable && ParsePath([]) is [_, ..] path ? new FieldNode(node, path, position) : node;
+            throw new TemplateException(isPortable ? "the parenthesis is not closed" : "( is never closed", position);
+        return !isPortable && ParsePath([]) is [_, ..] path ? new FieldNode(node, path, position) : node;
     }
 
     /// <summary>Appends the fields that follow without white space.</summary>
@@ -197,11 +188,11 @@ internal sealed class TemplateParser
     }
 
     /// <summary>The portable syntax has no value for a lone dot, which is a field with an empty name there.</summary>
-    private bool IsPathPart(string field) => _isPortable || field.Length > 0;
+    private bool IsPathPart(string field) => isPortable || field.Length > 0;
 
     private TemplateNode Checked(TemplateNode node)
     {
-        _check(node);
+        check(node);
         return node;
     }
 

@@ -1,7 +1,7 @@
 namespace Orchestrator.Core.Primitives.Tunnels;
 
 /// <summary>The base class of streams that cannot seek.</summary>
-internal abstract class ForwardStream : Stream
+public abstract class ForwardStream : Stream
 {
     public override bool CanRead => true;
 

@@ -3,7 +3,6 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.Core.Primitives.Tunnels;
 
-/// <summary>The terminal of this process.</summary>
 internal static class LocalTerminal
 {
     private const nuint GetWindowSize = 0x5413;

@@ -8,7 +8,7 @@ namespace Orchestrator.Manager.Api.Access;
 internal static class AccessSetup
 {
     /// <summary>Creates the API's CA and signing key, unless the cluster has them.</summary>
-    /// <param name="feature">in the plural, for the error while a manager is older</param>
+    /// <param name="feature">in the plural, for the error while a manager runs version 0.2 or earlier</param>
     public static Task EnsureAsync(ManagerContext manager, string feature, CancellationToken ct)
     {
         ClusterLevel.Require(manager, Formats.Teams, feature);

@@ -30,12 +30,7 @@ internal sealed class ApiCertificates(ApiContext api, WebCertificate fallback)
         RemoteCertificateValidationCallback = static (_, _, _, _) => true,
 #pragma warning restore CA5359
         // An unauthenticated client must not make the manager fetch the URLs in its certificate.
-        CertificateChainPolicy = new X509ChainPolicy
-        {
-            DisableCertificateDownloads = true,
-            RevocationMode = X509RevocationMode.NoCheck,
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-        },
+        CertificateChainPolicy = CertificateCheck.OfflinePolicy(),
     };
 
     private SslStreamCertificateContext? ContextFor(IPAddress local)

@@ -4,7 +4,7 @@ using Orchestrator.Manager.Api.Http;
 namespace Orchestrator.Manager.Api.Access;
 
 /// <summary>
-/// A request selects its namespace with <c>/ns/NAME</c> before the path. An older manager responds with 404 to that,
+/// A request selects its namespace with <c>/ns/NAME</c> before the path. Version 0.2 responds with 404 to that,
 /// whereas it would ignore a header and act on the default namespace.
 /// </summary>
 internal static class NamespacePrefix

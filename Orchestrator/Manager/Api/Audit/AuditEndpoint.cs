@@ -29,8 +29,9 @@ internal sealed class AuditEndpoint(ApiContext context)
     {
         var query = LimitToNamespaceLifetime(QueryOf(http), Caller.Of(http));
         var (self, named) = (context.Node.Status.NodeId, http.Argument("node"));
-        var manager = named.Length > 0 ? context.Manager ?? throw NodeRefusals.NotManager(context.Node.Status)
-            : context.Manager;
+        var manager = context.Manager;
+        if (manager is null && named.Length > 0)
+            throw NodeRefusals.NotManager(context.Node.Status);
         Node[] nodes = named.Length > 0
             ? [Lookups.Node(manager!.Store.Current, named)]
             : [.. manager?.Store.Current.Nodes.Values.Where(node => node.Spec.Role == NodeRole.Manager) ?? []];

@@ -42,10 +42,8 @@ internal sealed class AuditTarget(HttpContext request, Action<AuditTarget> recor
     /// <summary>A part of the request was denied, although its status indicates success.</summary>
     public bool IsDenied { get; private set; }
 
-    /// <inheritdoc cref="HasFailed"/>
     public static void Fail(HttpContext http) => http.Features.Get<AuditTarget>()?.HasFailed = true;
 
-    /// <inheritdoc cref="HasFailed"/>
     public void Fail() => HasFailed = true;
 
     public void Deny(string name)

@@ -41,25 +41,26 @@ internal static class AutoscalingExplanation
         };
     }
 
-    private static string IdleNote(StateSnapshot state, Service service) =>
-        QuotaHeadroom.MaxReplicas(state, service) > 0
-            ? "idle: the next request starts a task"
-            : "idle, and the namespace's quota allows no task for the next request";
-
     /// <summary>Why the replica count differs from the one that the metrics recommend; null without a reason.</summary>
     private static string? NoteOf(
         StateSnapshot state, Service service, AutoscalePolicy policy, MetricVerdict[] metrics, PredictionDto? forecast)
     {
         if (state.IsIdle(service))
-            return IdleNote(state, service);
+            return QuotaHeadroom.MaxReplicas(state, service) > 0
+                ? "idle: the next request starts a task"
+                : "idle, and the namespace's quota allows no task for the next request";
         if (metrics.Length == 0)
             return null;
         var desired = metrics.Max(metric => metric.Replicas);
         if (forecast?.Replicas is { } floor && floor > desired)
             return $"the forecast needs {floor}";
         var current = (int)state.ReplicasOf(service);
+        if (desired > current && current == policy.Max)
+            return "the maximum is reached";
         if (desired > current)
-            return current == policy.Max ? "the maximum is reached" : ScaleUpNote(state, service, policy, current);
+            return QuotaHeadroom.MaxReplicas(state, service) <= current
+                ? "the namespace's quota allows no more tasks"
+                : DelayNote("up", policy.Up);
         if (current <= Math.Max(policy.Min, 1))
             return null;
         if (metrics.Any(metric => metric.Problem.Length > 0))
@@ -70,11 +71,6 @@ internal static class AutoscalingExplanation
             ? "no scaling down during an update"
             : DelayNote("down", policy.Down);
     }
-
-    private static string ScaleUpNote(StateSnapshot state, Service service, AutoscalePolicy policy, int current) =>
-        QuotaHeadroom.MaxReplicas(state, service) <= current
-            ? "the namespace's quota allows no more tasks"
-            : DelayNote("up", policy.Up);
 
     private static string DelayNote(string direction, ScalingRules rules)
     {

@@ -72,5 +72,4 @@ internal static class ClusterWrites
     }
 }
 
-/// <summary>Which credentials to replace.</summary>
 internal readonly record struct TokenRotation(bool Worker, bool Manager, bool UnlockKey);

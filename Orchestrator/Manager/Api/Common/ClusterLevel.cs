@@ -4,9 +4,7 @@ using Orchestrator.Manager.Clustering;
 
 namespace Orchestrator.Manager.Api.Common;
 
-/// <summary>
-/// Rejects changes that an older manager could not read. <see cref="StateSnapshot.Level"/> is the enabled log format.
-/// </summary>
+/// <summary>Rejects changes that need a later log format than the enabled <see cref="StateSnapshot.Level"/>.</summary>
 internal static class ClusterLevel
 {
     /// <param name="format">the format that the change needs; see <see cref="Formats"/></param>

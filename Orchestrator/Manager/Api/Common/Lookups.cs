@@ -25,7 +25,6 @@ internal static class Lookups
 
     public static Config Config(StateSnapshot state, string text) => Find(state, StoredKinds.Configs, text);
 
-    /// <summary>Finds an event webhook.</summary>
     public static Hook Hook(StateSnapshot state, string text) => Find(state, StoredKinds.Hooks, text);
 
     public static ServiceHook ServiceHook(StateSnapshot state, string text) =>

@@ -50,7 +50,6 @@ internal static class NodeRefusals
             throw AlreadyMember();
     }
 
-    /// <param name="detail">appended to the message</param>
     public static ApiException AlreadyMember(string detail = "") =>
         ApiException.Unavailable($"{AlreadyPart} {detail}".TrimEnd(), ErrorCodes.AlreadyInCluster);
 

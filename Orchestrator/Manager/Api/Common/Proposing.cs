@@ -104,8 +104,7 @@ internal static class Proposing
         throw ApiException.Unavailable($"{subject} keeps being modified concurrently: try again");
     }
 
-    private static async Task<Applied> ProposeAsync(
-        IProposer proposer, Transaction transaction, CancellationToken ct)
+    private static async Task<Applied> ProposeAsync(IProposer proposer, Transaction transaction, CancellationToken ct)
     {
         var applied = await proposer.ProposeAsync(transaction, ct);
         return applied.Refusal is { Kind: RefusalKind.Stale, Subject: FencedProposer.Subject }

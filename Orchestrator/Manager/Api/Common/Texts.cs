@@ -5,7 +5,7 @@ namespace Orchestrator.Manager.Api.Common;
 /// <summary>Validates strings. On Linux, a NUL byte terminates arguments, paths and environment values.</summary>
 internal static class Texts
 {
-    /// <param name="before">the stored labels; values accepted by older versions must not block other changes</param>
+    /// <param name="before">the stored labels; values that version 0.1 accepted must not block other changes</param>
     public static void Labels(
         string field, IReadOnlyDictionary<string, string> labels, IReadOnlyDictionary<string, string>? before = null)
     {
@@ -17,19 +17,16 @@ internal static class Texts
             NoZero(field, name);
             NoZero(field, value);
             if (before?.GetValueOrDefault(name) != value)
-                Visible(field, name, value);
+            {
+                Plain($"{field}: the name of a label", name);
+                if (value.AsSpan().IndexOfAny(LabelText.Forbidden) >= 0)
+                    throw ApiException.Bad($"{field}: the value of '{name}' contains a control character");
+            }
             bytes += Encoding.UTF8.GetByteCount(name) + Encoding.UTF8.GetByteCount(value);
         }
         if (bytes > Limits.LabelBytes)
             throw ApiException.Bad(
                 $"{field}: labels total {bytes} bytes, which exceeds the limit of {Limits.LabelBytes}");
-    }
-
-    private static void Visible(string field, string name, string value)
-    {
-        Plain($"{field}: the name of a label", name);
-        if (value.AsSpan().IndexOfAny(LabelText.Forbidden) >= 0)
-            throw ApiException.Bad($"{field}: the value of '{name}' contains a control character");
     }
 
     /// <summary>Rejects control characters, which are invisible and interpreted by terminals.</summary>

@@ -6,7 +6,6 @@ using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Manager.Api.Containers;
 
-/// <summary>A container and its engine.</summary>
 /// <param name="Id">a name or id that the engine knows</param>
 internal sealed record LocatedContainer(EngineView View, NodeEngine Engine, string Id)
 {
