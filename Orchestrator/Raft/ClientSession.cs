@@ -29,7 +29,6 @@ internal sealed class ClientSession(UInt128 client)
             Forget(_sequences.Peek() + 1);
     }
 
-    /// <summary>Drops all results below the sequence.</summary>
     public void Forget(ulong below)
     {
         Floor = Math.Max(Floor, below);

@@ -15,7 +15,6 @@ internal sealed class ClientSessions(
 {
     public const int MaxClients = 1024;
 
-    /// <summary>The maximum number of cached results per client.</summary>
     public const int MaxResults = 8192;
 
     private readonly Dictionary<UInt128, LinkedListNode<ClientSession>> _byClient = [];

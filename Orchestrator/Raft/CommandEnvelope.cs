@@ -5,7 +5,7 @@ namespace Orchestrator.Raft;
 /// <summary>A command in the log, with the client ID and sequence number that deduplicate it.</summary>
 /// <remarks>
 /// Little-endian: mark, version, flags, client (16); start index, sequence, lowest outstanding, term (8 each); command.
-/// No MessagePack value begins with the mark, which distinguishes envelopes from the bare commands of older logs.
+/// No MessagePack value begins with the mark, which distinguishes envelopes from the bare commands before version 0.1.
 /// </remarks>
 internal readonly record struct CommandEnvelope
 {

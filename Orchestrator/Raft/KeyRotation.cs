@@ -10,29 +10,22 @@ internal sealed partial class KeyRotation(RaftNode node, ILogger logger)
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(10);
 
-    private readonly ILogger _logger = logger;
-
-    /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         while (true)
         {
             await Task.Delay(CheckInterval, node.Time, ct);
-            if (node.Time.GetUtcNow() - node.KeysChangedAt >= Lifetime)
-                await TryAsync(ct);
-        }
-    }
-
-    private async Task TryAsync(CancellationToken ct)
-    {
-        try
-        {
-            await node.RotateKeyAsync(ct);
-            LogRotated();
-        }
-        catch (ProposalException e)
-        {
-            LogUnfinished(e.Message);
+            if (node.Time.GetUtcNow() - node.KeysChangedAt < Lifetime)
+                continue;
+            try
+            {
+                await node.RotateKeyAsync(ct);
+                LogRotated();
+            }
+            catch (ProposalException e)
+            {
+                LogUnfinished(e.Message);
+            }
         }
     }
 

@@ -13,7 +13,6 @@ internal sealed class LogApplier(
     private readonly SnapshotTaker _snapshots = new(context.Options, context.Disk);
     private AppliedState _applied = context.Start;
 
-    /// <summary>The last applied index.</summary>
     public ulong Index => _applied.Position.Index;
 
     /// <returns>the payload bytes of the applied entries</returns>

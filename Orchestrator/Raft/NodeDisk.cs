@@ -17,7 +17,6 @@ namespace Orchestrator.Raft;
 internal sealed partial class NodeDisk(
     RaftStorage storage, Func<ulong, ReadOnlyMemory<byte>, Action> read, Action wake, ILogger logger) : IAsyncDisposable
 {
-    private readonly ILogger _logger = logger;
     private readonly DiskQueue _log = new();
     private readonly DiskQueue _snapshots = new();
     private readonly DiskQueue _chunks = new();
@@ -103,7 +102,6 @@ internal sealed partial class NodeDisk(
         ReadNextChunk();
     }
 
-    /// <summary>Runs the callbacks of completed operations.</summary>
     /// <exception cref="LogException">work failed: end the process</exception>
     public void Finish()
     {

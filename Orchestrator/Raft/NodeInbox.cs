@@ -69,7 +69,6 @@ internal sealed class NodeInbox(RaftNodeOptions options, Action wake)
         await taken.Task.WaitAsync(ct);
     }
 
-    /// <summary>The connection to a member broke.</summary>
     public void Lose(MemberId member)
     {
         if (_lost.Writer.TryWrite(member))

@@ -125,7 +125,10 @@ internal sealed class NodeLoop
         _reads.Tick(_now);
         _changes.Tick(_now);
         if (_search.TimeoutReason(_now) is { } why)
-            FailPending(why);
+        {
+            _proposals.FailAll(ProposalFailure.NoLeader, why);
+            _reads.FailAll(ProposalFailure.NoLeader, why);
+        }
         _proposals.SendParked(_core, _now);
         _reads.Ask(_core, _now);
     }
@@ -133,13 +136,11 @@ internal sealed class NodeLoop
     /// <summary>A single voter skips the election timeout.</summary>
     private void ElectIfOnlyVoter()
     {
-        if (!IsOnlyVoter())
+        if (_core.Membership.Voters() != 1 || !_core.Membership.IsVoter(_context.Self))
             return;
         for (var i = 0; i <= _options.LongestElectionTicks && _core.Role == RaftRole.Follower; i++)
             _core.Tick();
     }
-
-    private bool IsOnlyVoter() => _core.Membership.Voters() == 1 && _core.Membership.IsVoter(_context.Self);
 
     private void TakeMessages()
     {
@@ -251,12 +252,6 @@ internal sealed class NodeLoop
             _core.SnapshotUnreadable(read);
         else
             _core.SendChunk(read, chunk.Bytes, chunk.Total, chunk.Membership);
-    }
-
-    private void FailPending(string why)
-    {
-        _proposals.FailAll(ProposalFailure.NoLeader, why);
-        _reads.FailAll(ProposalFailure.NoLeader, why);
     }
 
     private readonly record struct LeaderInTerm(MemberId Leader, ulong Term);

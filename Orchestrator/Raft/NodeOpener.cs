@@ -22,7 +22,6 @@ internal static class NodeOpener
         }
     }
 
-    /// <summary>The first member of a new group.</summary>
     public static NewMember Founder(RaftNodeOptions options, RaftContext context)
     {
         var id = new MemberId((ulong)context.Ids.NextNumber() | 1); // never 0, which means none

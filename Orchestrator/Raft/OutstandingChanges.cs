@@ -36,7 +36,6 @@ internal sealed class OutstandingChanges(RaftNodeOptions options)
         _all.RemoveAll(waiting => waiting.Position.Index <= applied.Index);
     }
 
-    /// <summary>Fails the changes that have timed out.</summary>
     public void Tick(long now)
     {
         foreach (var (_, change) in _all.Where(entry => HasTimedOut(entry, now)))

@@ -69,7 +69,6 @@ internal sealed class OutstandingProposals(RaftNodeOptions options, UInt128 clie
         }
     }
 
-    /// <summary>Completes the proposal of an applied command.</summary>
     public void Complete(AppliedCommand command)
     {
         if (command.Client != client || Remove(command.Sequence) is not { } proposal)

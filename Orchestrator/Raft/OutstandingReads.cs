@@ -51,7 +51,6 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
             _confirmed.Add(batch with { Index = answer.Index });
     }
 
-    /// <summary>Completes the reads whose index is applied.</summary>
     public void Complete(ulong applied)
     {
         if (_confirmed.Count == 0)
@@ -96,14 +95,13 @@ internal sealed class OutstandingReads(RaftNodeOptions options, ulong firstTicke
 
     private void FailWhere(Func<NodeRequest.Read, bool> chosen, ProposalFailure failure, string why)
     {
-        var removed = _new.RemoveAll(read =>
+        _waiting -= _new.RemoveAll(read =>
         {
             if (!read.IsWithdrawn && !chosen(read))
                 return false;
             read.Fail(Failed(failure, why));
             return true;
         });
-        _waiting -= removed;
     }
 
     private static ProposalException Failed(ProposalFailure failure, string why) =>

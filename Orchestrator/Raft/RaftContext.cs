@@ -7,7 +7,6 @@ using Orchestrator.Raft.Transport;
 
 namespace Orchestrator.Raft;
 
-/// <summary>A node's dependencies.</summary>
 internal sealed record RaftContext(IStateMachine Machine, ILogger Logger, TimeProvider Time)
 {
     /// <summary>The latest command format that the state machine reads, announced to peers; 0 for none.</summary>

@@ -34,7 +34,6 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         _loop = new NodeLoop(context);
     }
 
-    /// <summary>This member's current view of the group.</summary>
     public MemberStatus Status => _context.Board.Current;
 
     /// <summary>Index of the last entry the state machine has seen.</summary>
@@ -42,7 +41,6 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
 
     public TimeProvider Time => _context.Time;
 
-    /// <summary>The timeout of a leadership transfer.</summary>
     public TimeSpan TransferLimit => 3 * _context.Options.Election;
 
     /// <summary>
@@ -131,8 +129,8 @@ internal sealed partial class RaftNode : IProposer, IAsyncDisposable
         {
             if (Time.GetElapsedTime(begin) > KeyLimit)
                 throw new ProposalException(ProposalFailure.Overloaded, "the new key is in use, but files encrypted "
-                    + $"with the old key still exist after {KeyLimit.TotalSeconds:0} s: they will be deleted after "
-                    + "the next snapshots");
+                    + $"with the old key still exist after {KeyLimit.TotalSeconds:0} s: they will be deleted "
+                    + "after the next snapshots");
             // A new snapshot needs a new entry, so propose a no-op.
             await ProposeAsync(default, CommandEnvelope.NoTerm, ct);
             await Task.Delay(RotationPoll, Time, ct);

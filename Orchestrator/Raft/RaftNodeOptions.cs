@@ -75,7 +75,6 @@ public sealed record RaftNodeOptions
 
     internal int ElectionTicks => TicksOf(Election);
 
-    /// <summary>The maximum randomized election timeout.</summary>
     internal int LongestElectionTicks => 2 * ElectionTicks;
 
     internal int TicksOf(TimeSpan time) => (int)Math.Min(time.Ticks / Tick.Ticks, int.MaxValue);
@@ -111,12 +110,9 @@ public sealed record RaftNodeOptions
             ElectionTicks = ElectionTicks,
             MaxEntryBytes = MaxProposalBytes + CommandEnvelope.HeaderSize,
         };
-        var limits = core with
-        {
-            MaxUncommittedBytes = Math.Max(core.MaxUncommittedBytes, 2L * core.MaxEntryBytes),
-        };
-        limits.Validate();
-        return limits;
+        core = core with { MaxUncommittedBytes = Math.Max(core.MaxUncommittedBytes, 2L * core.MaxEntryBytes) };
+        core.Validate();
+        return core;
     }
 
     private void ValidateTimes()
@@ -132,8 +128,8 @@ public sealed record RaftNodeOptions
         if (Election > TimeSpan.FromMinutes(1))
             throw Wrong($"the election timeout is {Text(Election)}: it must be at most 1 min");
         if (ProposalTimeout < 3 * Election)
-            throw Wrong($"the proposal timeout is {Text(ProposalTimeout)}: it must be at least three election timeouts "
-                + $"({Text(3 * Election)}), so that requests do not fail during a leader change");
+            throw Wrong($"the proposal timeout is {Text(ProposalTimeout)}: it must be at least three election "
+                + $"timeouts ({Text(3 * Election)}), so that requests do not fail during a leader change");
     }
 
     private static string Text(TimeSpan time) => $"{time.TotalMilliseconds:0.###} ms";

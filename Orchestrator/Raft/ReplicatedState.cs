@@ -10,7 +10,7 @@ namespace Orchestrator.Raft;
 /// <summary>The replicated state: the state machine, and the client sessions that deduplicate commands.</summary>
 /// <remarks>
 /// A snapshot is <see cref="CommandEnvelope.Mark"/>, a version, the length of the sessions (4 bytes, little-endian),
-/// the sessions and the state machine's snapshot. Snapshots and commands without the mark predate sessions.
+/// the sessions and the state machine's snapshot. Snapshots and commands without the mark predate version 0.1.
 /// </remarks>
 internal sealed class ReplicatedState(IStateMachine machine)
 {
@@ -25,15 +25,17 @@ internal sealed class ReplicatedState(IStateMachine machine)
     {
         if (entry.Kind != EntryKind.Command)
             return null;
-        AppliedCommand? applied = null;
-        Guarded(() => $"entry {entry.Index} of the Raft log", () =>
+        try
         {
             if (CommandEnvelope.IsEnvelope(entry.Payload.Span))
-                applied = Apply(entry, CommandEnvelope.Decode(entry.Payload));
-            else
-                machine.Apply(entry.Index, entry.Payload);
-        });
-        return applied;
+                return Apply(entry, CommandEnvelope.Decode(entry.Payload));
+            machine.Apply(entry.Index, entry.Payload);
+            return null;
+        }
+        catch (InvalidDataException e)
+        {
+            throw Unreadable($"entry {entry.Index} of the Raft log", e);
+        }
     }
 
     /// <inheritdoc cref="IStateMachine.InBatch"/>
@@ -55,21 +57,23 @@ internal sealed class ReplicatedState(IStateMachine machine)
     /// <exception cref="LogException">the snapshot cannot be read</exception>
     public Action ReadSnapshot(ulong index, ReadOnlyMemory<byte> snapshot)
     {
-        Action? restore = null;
-        Guarded(() => $"the snapshot at index {index}", () =>
+        try
         {
             var length = SessionsIn(snapshot.Span);
             var sessions = length is { } bytes
                 ? RecordSerializer.Deserialize<SessionsImage>(snapshot.Slice(HeaderSize, bytes))
                 : new SessionsImage();
             var state = machine.ReadSnapshot(index, length is { } skip ? snapshot[(HeaderSize + skip)..] : snapshot);
-            restore = () =>
+            return () =>
             {
                 _sessions.Restore(sessions);
                 state();
             };
-        });
-        return restore!;
+        }
+        catch (InvalidDataException e)
+        {
+            throw Unreadable($"the snapshot at index {index}", e);
+        }
     }
 
     private static void WriteSessions(IBufferWriter<byte> output, byte[] sessions)
@@ -116,18 +120,11 @@ internal sealed class ReplicatedState(IStateMachine machine)
         return length;
     }
 
-    private static void Guarded(Func<string> describe, Action action)
-    {
-        try
-        {
-            action();
-        }
-        catch (InvalidDataException e)
-        {
-            throw new LogException(LogFailure.Unreadable, $"{describe()} is intact but cannot be applied: {e.Message}. "
-                + "The manager stops rather than skip it; a newer version may have written it.", e);
-        }
-    }
+    private static LogException Unreadable(string subject, InvalidDataException e) => new(
+        LogFailure.Unreadable,
+        $"{subject} is intact but cannot be applied: {e.Message}. "
+        + "The manager stops rather than skip it; a newer version may have written it.",
+        e);
 }
 
 /// <summary>The outcome of an applied command, for its proposer.</summary>

@@ -3,7 +3,7 @@ using Orchestrator.Core.Primitives;
 
 namespace Orchestrator.Raft;
 
-/// <summary>The sessions in a snapshot.</summary>
+/// <summary>The serialized form of <see cref="ClientSessions"/>.</summary>
 [MessagePackObject]
 public sealed record SessionsImage
 {

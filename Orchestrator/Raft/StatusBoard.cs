@@ -65,13 +65,10 @@ internal sealed class StatusBoard(MemberStatus first)
     private Observation Observe()
     {
         lock (_lock)
-            return new Observation(_current, _leadership, _changed.Task) { IsLast = _closed };
+            return new Observation(_current, _leadership, _changed.Task, IsLast: _closed);
     }
 
     private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private sealed record Observation(MemberStatus Status, Leadership? Leadership, Task Changed)
-    {
-        public bool IsLast { get; init; }
-    }
+    private sealed record Observation(MemberStatus Status, Leadership? Leadership, Task Changed, bool IsLast);
 }

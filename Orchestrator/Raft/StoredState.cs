@@ -24,11 +24,8 @@ internal static class StoredState
         var state = new ReplicatedState(context.Machine);
         if (opened.Snapshot is { } snapshot)
             state.ReadSnapshot(snapshot.Position.Index, snapshot.State)();
-        foreach (var entry in opened.State.Entries)
-        {
-            if (entry.Index > opened.State.Snapshot.Index)
-                state.Apply(entry);
-        }
+        foreach (var entry in opened.State.Entries.Where(entry => entry.Index > opened.State.Snapshot.Index))
+            state.Apply(entry);
         return state;
     }
 }

@@ -1,23 +1,14 @@
 namespace Orchestrator.Raft;
 
 /// <summary>Counts elapsed ticks on the monotonic clock.</summary>
-internal sealed class TickClock : IDisposable
+/// <param name="wake">called on another thread whenever a tick may be due</param>
+internal sealed class TickClock(TimeProvider time, TimeSpan interval, Action wake) : IDisposable
 {
-    private readonly TimeProvider _time;
-    private readonly TimeSpan _interval;
-    private readonly long _start;
-    private readonly ITimer _timer;
-    private TimeSpan _wakePeriod;
+    private readonly TimeSpan _interval = interval;
+    private readonly long _start = time.GetTimestamp();
+    private readonly ITimer _timer = time.CreateTimer(_ => wake(), null, interval, interval);
+    private TimeSpan _wakePeriod = interval;
     private long _taken;
-
-    /// <param name="wake">called on another thread whenever a tick may be due</param>
-    public TickClock(TimeProvider time, TimeSpan interval, Action wake)
-    {
-        _time = time;
-        _interval = _wakePeriod = interval;
-        _start = time.GetTimestamp();
-        _timer = time.CreateTimer(_ => wake(), null, interval, interval);
-    }
 
     /// <summary>
     /// Ticks since the last call. After a pause of the whole process they are capped at <paramref name="atMost"/>:
@@ -25,7 +16,7 @@ internal sealed class TickClock : IDisposable
     /// </summary>
     public int Take(int atMost)
     {
-        var due = (_time.GetElapsedTime(_start).Ticks / _interval.Ticks) - _taken;
+        var due = (time.GetElapsedTime(_start).Ticks / _interval.Ticks) - _taken;
         _taken += due;
         return (int)Math.Min(due, atMost);
     }

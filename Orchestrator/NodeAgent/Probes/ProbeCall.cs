@@ -6,8 +6,8 @@ using Orchestrator.NodeAgent.Runtime;
 
 namespace Orchestrator.NodeAgent.Probes;
 
-/// <param name="IsYes">whether the probe succeeded; null if it could not be run, which is not the task's fault</param>
-/// <param name="Why">the reason; empty on success</param>
+/// <param name="IsYes">null if the probe could not be run, which is not the task's fault</param>
+/// <param name="Why">empty on success</param>
 internal readonly record struct ProbeResult(bool? IsYes, string Why)
 {
     public static ProbeResult Yes { get; } = new(true, "");
@@ -25,13 +25,12 @@ internal sealed class ProbeCall(IContainerRuntime runtime, TimeProvider clock)
 {
     /// <summary>Expands the variables in the command line of an exec probe.</summary>
     public Func<ImmutableArray<string>, CancellationToken, Task<ImmutableArray<string>>> Expand { get; init; } =
-        static (detail, _) => Task.FromResult(detail);
+        static (args, _) => Task.FromResult(args);
 
     /// <summary>Removes secrets from a command's output.</summary>
     public Func<string, CancellationToken, Task<string>> Hide { get; init; } =
         static (output, _) => Task.FromResult(output);
 
-    /// <param name="address">the task's own address</param>
     public async Task<ProbeResult> AskAsync(
         TaskProbe probe, ContainerObservation container, IPAddress address, CancellationToken ct)
     {

@@ -127,7 +127,8 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
             if (result.IsYes == true)
                 return true;
             if (result.IsYes is null && ++notRun == probe.Times.Retries)
-                found(new ProbeFinding(ServiceOptions.Readiness, $"the startup probe could not be run: {result.Why}"));
+                found(new ProbeFinding(
+                    ServiceOptions.Readiness, $"the startup probe could not be run: {result.Why}"));
             if (result.IsYes == false && agent.Now - countedAt >= probe.Times.Interval)
                 (tracker, countedAt) = (tracker.After(false, agent.Now), agent.Now);
             if (tracker.Health == ContainerHealth.Unhealthy)
@@ -203,7 +204,6 @@ internal sealed class TaskProber(AgentContext agent, Action<ProbeFinding> found)
             ? IPAddress.Parse(joined.Address)
             : IPAddress.Loopback;
 
-    /// <summary>One run of a container.</summary>
     private sealed record ContainerRun(DateTimeOffset StartedAt, Func<TaskProbe, Task<ProbeResult>> Probe)
     {
         /// <summary>For this time after the start, requests may be waiting for a scale-up from zero.</summary>

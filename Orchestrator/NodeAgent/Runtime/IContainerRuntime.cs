@@ -39,7 +39,7 @@ public interface IContainerRuntime : IAsyncDisposable
     /// Runs a command in the container, with the container's user and environment. On timeout, the command is killed
     /// if the runtime supports that.
     /// </summary>
-    /// <param name="limit">the timeout, measured from the start of the command</param>
+    /// <param name="limit">measured from the start of the command</param>
     /// <exception cref="RuntimeException">the exec request failed; this does not imply a container failure</exception>
     Task<ExecResult> ExecuteAsync(
         string containerId, ImmutableArray<string> command, TimeSpan limit, CancellationToken ct);
@@ -84,9 +84,7 @@ public interface IContainerRuntime : IAsyncDisposable
 }
 
 /// <summary>A task ready for a runtime: templates expanded.</summary>
-/// <param name="ClusterId">the runtime manages only containers of this cluster</param>
 /// <param name="Name">name of the container</param>
-/// <param name="Container">with expanded templates</param>
 public sealed record RuntimeTask(
     TaskId TaskId,
     ClusterId ClusterId,
@@ -156,6 +154,12 @@ public sealed record RuntimeTask(
 
     /// <summary>Receives user-visible notices about non-fatal problems during preparation.</summary>
     public Action<string> Notify { get; init; } = _ => { };
+
+    /// <summary>The values of a field of the networks' attachments, which have the form <c>name@value</c>.</summary>
+    internal IEnumerable<string> AttachmentValues(string name) =>
+        Networks.SelectMany(network => network.Attachment.Split(' '))
+            .Where(entry => entry.StartsWith($"{name}@", StringComparison.Ordinal))
+            .Select(entry => entry[(name.Length + 1)..]);
 }
 
 /// <summary>A network that a container joins.</summary>
@@ -199,7 +203,6 @@ public enum ContainerHealth
     Unhealthy,
 }
 
-/// <summary>The observed state of one container.</summary>
 public sealed record ContainerObservation(string ContainerId, TaskId TaskId, ContainerState State)
 {
     /// <summary>The container's name in the pod; empty for the task's main container.</summary>
@@ -283,4 +286,8 @@ public sealed class RuntimeException(RuntimeFailure failure, string message, Exc
 
     /// <summary>For the task's status, if the failure ends the task.</summary>
     public TaskError Details { get; init; } = TaskError.Other;
+
+    internal static RuntimeException WaitingFor(Dependency dependency) => new(
+        RuntimeFailure.NotYet,
+        $"waiting for {dependency.Service} to run on this node: this task shares its {dependency.What}");
 }

@@ -33,7 +33,8 @@ public interface IImageStore
     /// <summary>Stores the whole image or nothing.</summary>
     /// <returns>false if layers were omitted and the engine refused the transfer</returns>
     /// <param name="hasRoom">called before each layer, with the bytes that the engine is still going to write</param>
-    Task<bool> ImportAsync(ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct);
+    Task<bool> ImportAsync(
+        ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct);
 
     /// <param name="scratch">an empty, seekable file, which must stay open while the result is in use</param>
     /// <param name="reserve">called with the size of the image before it is written</param>

@@ -5,7 +5,6 @@ namespace Orchestrator.NodeAgent.Runtime;
 /// <summary>Keeps the end of a command's output for error messages. Thread-safe.</summary>
 internal sealed class OutputTail
 {
-    /// <summary>In bytes.</summary>
     public const int Most = 256;
 
     private readonly Lock _lock = new();

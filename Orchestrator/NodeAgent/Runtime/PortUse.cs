@@ -28,7 +28,6 @@ internal static class PortUse
         }
     }
 
-    /// <summary>Opens a dual-stack socket.</summary>
     internal static Socket Open(PortProtocol protocol) => protocol == PortProtocol.Udp
         ? new Socket(AddressFamily.InterNetworkV6, SocketType.Dgram, ProtocolType.Udp) { DualMode = true }
         : new Socket(AddressFamily.InterNetworkV6, SocketType.Stream, ProtocolType.Tcp) { DualMode = true };

@@ -19,7 +19,6 @@ public sealed class ScratchVolumes(string agentDirectory)
 
     private readonly string _root = Path.TrimEndingDirectorySeparator(agentDirectory) + "-scratch";
 
-    /// <summary>The tasks that have scratch volumes.</summary>
     public ImmutableArray<TaskId> Tasks => Directory.Exists(_root)
         ? [.. Directory.EnumerateDirectories(_root).Select(path => new TaskId(Path.GetFileName(path)))]
         : [];
@@ -67,7 +66,7 @@ public sealed class ScratchVolumes(string agentDirectory)
             return;
         // Deleting a mount point also detaches the mounts on it in other namespaces.
         foreach (var entry in Directory.GetFileSystemEntries(directory))
-            Unmount(entry);
+            TaskFolder.Unmount(entry);
         // The framework can delete neither names that are not UTF-8 nor trees deeper than PATH_MAX.
         var start = new ProcessStartInfo("/bin/rm", ["-rf", "--", directory]) { RedirectStandardError = true };
         var errors = new OutputTail();
@@ -100,8 +99,7 @@ public sealed class ScratchVolumes(string agentDirectory)
             return;
         var options = string.Create(CultureInfo.InvariantCulture,
             $"mode={Convert.ToString((int)mode, 8)},gid={mount.Group ?? 0}{(size > 0 ? $",size={size}" : "")}");
-        Check(LibC.mount("tmpfs", mount.Directory, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, options),
-            "mount a tmpfs");
+        Check(LibC.mount("tmpfs", mount.Directory, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, options), "mount a tmpfs");
     }
 
     private static bool IsMounted(string directory)
@@ -116,7 +114,7 @@ public sealed class ScratchVolumes(string agentDirectory)
     private static void Pin(ScratchMount mount)
     {
         using var source = OpenSubpath(mount);
-        Unmount(mount.Pin);
+        TaskFolder.Unmount(mount.Pin);
         if (Directory.Exists(mount.Pin))
             Directory.Delete(mount.Pin);
         File.Delete(mount.Pin);
@@ -124,8 +122,7 @@ public sealed class ScratchVolumes(string agentDirectory)
             Directory.CreateDirectory(mount.Pin);
         else
             File.WriteAllBytes(mount.Pin, []);
-        Check(LibC.mount(source.HandlePath, mount.Pin, null, LibC.MS_BIND, null),
-            $"mount the subpath {mount.Subpath}");
+        Check(LibC.mount(source.HandlePath, mount.Pin, null, LibC.MS_BIND, null), $"mount the subpath {mount.Subpath}");
     }
 
     private static VolumeEntry OpenSubpath(ScratchMount mount)
@@ -137,14 +134,6 @@ public sealed class ScratchVolumes(string agentDirectory)
         catch (IOException e)
         {
             throw new IOException($"cannot open the subpath {mount.Subpath}: {e.Message}", e);
-        }
-    }
-
-    private static void Unmount(string path)
-    {
-        while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
-        {
-            // Mounts can be stacked.
         }
     }
 

@@ -52,11 +52,17 @@ public sealed record TaskFolder(
     {
         if (!Directory.Exists(path))
             return;
+        Unmount(path);
+        Directory.Delete(path, recursive: true);
+    }
+
+    /// <summary>Detaches every mount at the path, without following a link.</summary>
+    internal static void Unmount(string path)
+    {
         while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
         {
-            // An interrupted preparation may have left a second mount.
+            // An interrupted attempt may have left a second mount.
         }
-        Directory.Delete(path, recursive: true);
     }
 
     /// <summary>For a process task: makes its user the owner and only reader of the files.</summary>
@@ -73,8 +79,7 @@ public sealed record TaskFolder(
     public static void Give(string path, uint user, uint group, UnixFileMode mode)
     {
         if (LibC.geteuid() == 0 && LibC.lchown(path, user, group) != 0)
-            throw new IOException(
-                $"cannot change the owner of {path} to user {user}: {Errno.Message}");
+            throw new IOException($"cannot change the owner of {path} to user {user}: {Errno.Message}");
         File.SetUnixFileMode(path, mode);
     }
 

@@ -64,7 +64,7 @@ internal sealed class VolumeEntry : IDisposable
         foreach (var name in names)
         {
             using var parent = current;
-            current = parent.Open(LibC.CString(name)) ?? parent.CreateDirectory(name, root);
+            current = parent.Open(name) ?? parent.CreateDirectory(name, root);
             if (current.IsDirectory || current.IsFile)
                 continue;
             current.Dispose();
@@ -117,7 +117,7 @@ internal sealed class VolumeEntry : IDisposable
         var isNew = FileCalls.CreateDirectory(_handle, name, template.Mode);
         if (!isNew && Errno.Last != Errno.EEXIST)
             throw Failure();
-        var created = Open(LibC.CString(name)) ?? throw new IOException($"{name} was deleted while it was created");
+        var created = Open(name) ?? throw new IOException($"{name} was deleted while it was created");
         try
         {
             if (isNew && created.IsDirectory)

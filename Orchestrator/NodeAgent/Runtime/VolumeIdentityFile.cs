@@ -54,7 +54,7 @@ internal static class VolumeIdentityFile
     private static string? PathOf(string? data) =>
         Path.GetFileName(data) == "_data" ? Path.Combine(Path.GetDirectoryName(data)!, Name) : null;
 
-    /// <summary>The successor follows in the same format, and then the fork. Older versions ignore both.</summary>
+    /// <summary>The successor follows in the same format, and then the fork. Version 0.4 ignores both.</summary>
     private static string Format(VolumeIdentity identity) => string.Join(
         '\n', identity.Name, identity.Id, identity.Origin, identity.Generation, StateOf(identity),
         identity.IsPerNode ? "per-node" : "bound", string.Join(' ', identity.Slots), identity.Signature,

@@ -371,7 +371,8 @@ internal sealed class TaskFileStore(string root)
             Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserWrite,
         }))
             file.Write(data.Span);
-        TaskFolder.Give(path, Number(reference.User), Number(reference.Group), (UnixFileMode)(reference.Mode & 0xFFF));
+        TaskFolder.Give(
+            path, Number(reference.User), Number(reference.Group), (UnixFileMode)(reference.Mode & 0xFFF));
     }
 
     /// <summary>The API has already validated the text.</summary>

@@ -35,7 +35,6 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     /// <summary>The leader's Raft term, from its first frame. Never completes if that frame has no term.</summary>
     public Task<ulong> Term => _term.Task;
 
-    /// <summary>Signals that there is a status or a description to send.</summary>
     public void Wake() => _sendSignal.Set();
 
     /// <summary>Returns when the managers remove this node. Any other end of the session throws.</summary>
@@ -181,10 +180,8 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
     private void Apply(AssignmentSet set)
     {
         if (!set.Follows(_version))
-        {
             throw new SessionException(
                 $"missed an assignment update: received one for version {set.AppliesTo}, have {_version}");
-        }
         context.Worker.Apply(context.Fence.Hold(set));
         context.Fence.Look();
         // Only after a complete set is the manager certain to consider this node ready.
@@ -213,7 +210,7 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
                 reported = context.Monitor.Current;
                 await SendAsync(stream, new AgentDescription { Description = reported }, ct);
             }
-            // InForce is the applied network version. Until the first network set arrives, it is an earlier session's.
+            // Until the first network set arrives, the applied version is an earlier session's.
             var applied = Volatile.Read(ref _networkVersion) > 0 ? agent.Network.InForce : 0;
             if (applied > acknowledged)
             {
@@ -259,7 +256,6 @@ internal sealed class AgentSession(AgentContext agent, AgentSessionContext conte
         await FrameStream.WriteFrameAsync(stream, message, ct);
 }
 
-/// <summary>The agent components that a session uses.</summary>
 internal sealed record AgentSessionContext(
     Worker Worker, StatusOutbox Outbox, EngineMonitor Monitor, ManagerRoster Roster)
 {

@@ -9,9 +9,7 @@ internal static class LeaderHint
 
     /// <returns><c>ip:port</c>; empty if the header is missing or invalid</returns>
     public static string In(HttpResponseMessage response) =>
-        response.Headers.TryGetValues(ClusterPaths.LeaderHeader, out var values)
-            ? AddressIn(values.First())
-            : "";
+        response.Headers.TryGetValues(ClusterPaths.LeaderHeader, out var values) ? AddressIn(values.First()) : "";
 
     /// <returns><c>ip:port</c>; empty if invalid</returns>
     public static string AddressIn(string text) =>

@@ -46,30 +46,25 @@ internal sealed partial class LeaderWatch(AgentContext agent, ManagerRoster rost
     {
         try
         {
-            return await QueryAsync(other, term, ct);
+            using var client = connector.CreateStreamingClient(other, roster.Settings.HeartbeatPeriod / 2);
+            client.MaxResponseContentBufferSize = MaxResponseBytes;
+            var path = string.Create(
+                CultureInfo.InvariantCulture, $"{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}={term}");
+            using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(path, UriKind.Relative))
+            {
+                Version = HttpVersion.Version20,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            };
+            using var response = await client.SendAsync(request, ct);
+            return response.IsSuccessStatusCode
+                ? RecordSerializer.Deserialize<LeaderNotice>(await response.Content.ReadAsByteArrayAsync(ct))
+                : throw new IOException(await RefusalText.ReadAsync(response, ct));
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException)
         {
             LogNotHeard(other, PeerException.In(e)?.Message ?? e.Message);
             return null;
         }
-    }
-
-    private async Task<LeaderNotice> QueryAsync(string other, ulong term, CancellationToken ct)
-    {
-        using var client = connector.CreateStreamingClient(other, roster.Settings.HeartbeatPeriod / 2);
-        client.MaxResponseContentBufferSize = MaxResponseBytes;
-        var path = string.Create(
-            CultureInfo.InvariantCulture, $"{ClusterPaths.Leader}?{ClusterPaths.AfterTerm}={term}");
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(path, UriKind.Relative))
-        {
-            Version = HttpVersion.Version20,
-            VersionPolicy = HttpVersionPolicy.RequestVersionExact,
-        };
-        using var response = await client.SendAsync(request, ct);
-        return response.IsSuccessStatusCode
-            ? RecordSerializer.Deserialize<LeaderNotice>(await response.Content.ReadAsByteArrayAsync(ct))
-            : throw new IOException(await RefusalText.ReadAsync(response, ct));
     }
 
     [LoggerMessage(Level = LogLevel.Debug,

@@ -5,18 +5,15 @@ using Orchestrator.Core.Transport;
 namespace Orchestrator.NodeAgent.Sessions;
 
 /// <summary>One HTTP/2 connection to one manager, with the session and its log streams on it.</summary>
-internal sealed class ManagerConnection : IDisposable
+/// <param name="address"><c>ip:port</c></param>
+/// <param name="ping">the idle time before a keep-alive ping, and the timeout for its response</param>
+/// <param name="connectTimeout">the timeout for the connection and the handshake</param>
+internal sealed class ManagerConnection(
+    string address, ClusterConnector connector, TimeSpan ping, TimeSpan connectTimeout) : IDisposable
 {
-    private readonly HttpClient _client;
+    private readonly HttpClient _client = connector.CreateStreamingClient(address, ping, connectTimeout);
 
-    /// <param name="address"><c>ip:port</c></param>
-    /// <param name="ping">the idle time before a keep-alive ping, and the timeout for its response</param>
-    /// <param name="connectTimeout">the timeout for the connection and the handshake</param>
-    public ManagerConnection(string address, ClusterConnector connector, TimeSpan ping, TimeSpan connectTimeout) =>
-        (Address, _client) = (address, connector.CreateStreamingClient(address, ping, connectTimeout));
-
-    /// <summary><c>ip:port</c></summary>
-    public string Address { get; }
+    public string Address { get; } = address;
 
     /// <summary>Opens a bidirectional stream. The caller disposes the response.</summary>
     /// <param name="write">writes the request's body while the response is read</param>

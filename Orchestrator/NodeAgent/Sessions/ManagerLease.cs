@@ -47,9 +47,12 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
     public TimeSpan? DueIn()
     {
         lock (_lock)
-            return !_isNeeded ? null
-                : _lastRequest is { } last && clock().Since(last) is { } since && since < Interval ? Interval - since
-                : TimeSpan.Zero;
+        {
+            if (!_isNeeded)
+                return null;
+            var elapsed = _lastRequest is { } last ? clock().Since(last) : null;
+            return elapsed < Interval ? Interval - elapsed : TimeSpan.Zero;
+        }
     }
 
     /// <summary>Call before sending the renewal with this number.</summary>
@@ -62,7 +65,6 @@ internal sealed partial class ManagerLease(string path, Func<HostUptime> clock, 
         }
     }
 
-    /// <summary>Acknowledges the renewals up to this number.</summary>
     /// <returns>whether any of them was pending</returns>
     public bool Answered(ulong number)
     {

@@ -39,9 +39,8 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     public SessionSettings Settings => Volatile.Read(ref _settings);
 
     /// <summary>null when no manager is known.</summary>
-    public string? Current => Volatile.Read(ref _hinted) ?? First(Volatile.Read(ref _order));
+    public string? Current => Volatile.Read(ref _hinted) ?? Volatile.Read(ref _order).FirstOrDefault();
 
-    /// <summary>True from <see cref="Succeeded"/> until <see cref="Failed"/>.</summary>
     public bool HasSession => _hasSession;
 
     /// <summary>All known managers, in the order in which they are tried.</summary>
@@ -105,7 +104,7 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
         var (tried, wasHinted, leader) = (Current, _hinted is not null, _leader);
         Volatile.Write(ref _hinted, null);
         (_leader, _hasSession) = ("", false);
-        if (First(_order) is { } first && first == tried)
+        if (_order.FirstOrDefault() is { } first && first == tried)
             Volatile.Write(ref _order, _order.RemoveAt(0).Add(first));
         if (leader.Length > 0 && leader != tried && !wasHinted)
         {
@@ -129,6 +128,4 @@ internal sealed class ManagerRoster(ImmutableArray<string> configured, params IE
     /// <summary>A recovered manager waits only a few heartbeats for its nodes, so the backoff is capped.</summary>
     private TimeSpan Cap =>
         TimeSpan.FromTicks(Math.Clamp(Settings.HeartbeatPeriod.Ticks, ShortestCap.Ticks, Backoff.Cap.Ticks));
-
-    private static string? First(ImmutableList<string> order) => order.Count > 0 ? order[0] : null;
 }

@@ -41,7 +41,6 @@ internal sealed partial class SessionLoop : IDisposable
     /// <summary>Called when a session could not be opened, or broke.</summary>
     public Action<Exception> Failed { private get; init; } = static _ => { };
 
-    /// <summary>Signals that there is a status or a description to send.</summary>
     public void Wake() => Volatile.Read(ref _session)?.Wake();
 
     /// <summary>Restarts the session after this node's certificate has changed.</summary>
@@ -148,7 +147,15 @@ internal sealed partial class SessionLoop : IDisposable
         try
         {
             var end = new CallEnd(_agent.Clock);
-            await end.AwaitAsync(until => RunAsync(session, manager, ping, end, until), lifetime.Token);
+            await end.AwaitAsync(
+                async token =>
+                {
+                    var interval = manager == _agent.Options.LocalManager ? LocalPingInterval : ping;
+                    using var connection =
+                        new ManagerConnection(manager, _connector, interval, _context.Roster.ConnectLimit);
+                    await session.RunAsync(connection, end, token);
+                },
+                lifetime.Token);
         }
         catch (Exception e) when (e is OperationCanceledException or IOException
             && lifetime.IsCancellationRequested && !ct.IsCancellationRequested)
@@ -161,14 +168,6 @@ internal sealed partial class SessionLoop : IDisposable
             await lifetime.CancelAsync();
             await ((Task)watching).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-    }
-
-    private async Task RunAsync(
-        AgentSession session, string manager, TimeSpan ping, CallEnd end, CancellationToken ct)
-    {
-        var interval = manager == _agent.Options.LocalManager ? LocalPingInterval : ping;
-        using var connection = new ManagerConnection(manager, _connector, interval, _context.Roster.ConnectLimit);
-        await session.RunAsync(connection, end, ct);
     }
 
     /// <summary>Ends the session when another manager becomes leader.</summary>

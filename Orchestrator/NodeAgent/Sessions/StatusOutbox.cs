@@ -10,7 +10,6 @@ internal sealed class StatusOutbox(TimeProvider clock)
     /// <summary>How long a transient state is held back in case a later state replaces it.</summary>
     public static readonly TimeSpan TransientDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The maximum number of statuses in one report.</summary>
     public const int MaxReport = 1000;
 
     private readonly Lock _lock = new();

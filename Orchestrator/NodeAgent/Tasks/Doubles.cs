@@ -37,10 +37,8 @@ internal sealed partial class Doubles(AgentContext agent)
                 foreach (var ended in stops.Where(stop => stop.Value.IsCompleted).ToArray())
                     stops.Remove(ended.Key);
                 foreach (var found in ImmutableInterlocked.InterlockedExchange(ref _running, []))
-                {
                     if (!stops.ContainsKey(found.ContainerId))
                         stops[found.ContainerId] = StopAsync(found, ct);
-                }
             }
         }
         finally

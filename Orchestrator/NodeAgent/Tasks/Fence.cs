@@ -21,7 +21,6 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
     private readonly Signal _changed = new(agent.Clock);
     private readonly ILogger _log = agent.Loggers.For("Agents.Fence");
 
-    /// <summary>Called when lease renewals become necessary.</summary>
     public Action Asks { get; set; } = static () => { };
 
     /// <summary>
@@ -53,7 +52,6 @@ internal sealed partial class Fence(AgentContext agent, RunnerTable runners, Man
         return wanted with { Desired = TaskState.Ready };
     }
 
-    /// <summary>Runs until cancelled.</summary>
     public async Task RunAsync(CancellationToken ct)
     {
         var files = new ExclusiveTaskFiles(agent.Options.DataDirectory, _log);

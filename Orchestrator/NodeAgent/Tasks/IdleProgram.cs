@@ -20,7 +20,8 @@ internal static class IdleProgram
         var program = PauseProgram.For(RuntimeInformation.OSArchitecture)
             ?? throw new RuntimeException(RuntimeFailure.Rejected, $"{OneOffLabels.Feature} needs x86-64 or arm64");
         var own = files.PrepareProgram(task, Target, program);
-        var all = (mounted ?? own with { Configs = [] }) with { Unpacked = [.. mounted?.Unpacked ?? [], .. own.Files] };
+        var all = mounted ?? own with { Configs = [] };
+        all = all with { Unpacked = [.. mounted?.Unpacked ?? [], .. own.Files] };
         return (container with { Command = [Target], Args = [] }, all.Probed());
     }
 }

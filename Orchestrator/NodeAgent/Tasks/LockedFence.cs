@@ -47,8 +47,7 @@ internal sealed partial class LockedFence(string directory, Func<HostUptime> upt
         }
     }
 
-    /// <summary>The order of a pod's sidecars is unknown here, so they stop together, after the main container.
-    /// </summary>
+    /// <summary>The order of sidecars is unknown here, so they stop together, after the main container.</summary>
     private async Task StopAsync(
         IContainerRuntime runtime, IGrouping<TaskId, ContainerObservation> task, TimeSpan grace, CancellationToken ct)
     {

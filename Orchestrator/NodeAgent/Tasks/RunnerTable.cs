@@ -10,7 +10,6 @@ namespace Orchestrator.NodeAgent.Tasks;
 /// <summary>Owns the <see cref="TaskRunner"/> of each task on this node, and runs their loops.</summary>
 internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls, TaskRunnerEvents events) : IDisposable
 {
-    /// <summary>The delay before a failed runner resumes.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
@@ -90,10 +89,10 @@ internal sealed partial class RunnerTable(AgentContext agent, RuntimeCalls calls
         finally
         {
             await _stop.CancelAsync();
-            Task[] rest;
+            Task[] remaining;
             lock (_lock)
-                rest = [.. _work.Values];
-            await Task.WhenAll(rest);
+                remaining = [.. _work.Values];
+            await Task.WhenAll(remaining);
         }
     }
 

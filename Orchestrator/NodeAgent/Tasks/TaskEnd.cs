@@ -8,9 +8,6 @@ internal static class TaskEnd
 {
     private const string UnhealthyContainer = "unhealthy container";
 
-    /// <summary>The exit code after SIGKILL.</summary>
-    private const int Killed = 128 + 9;
-
     /// <summary>Why a running task is to be replaced.</summary>
     public static string UnhealthyReason(TaskRecord task) =>
         task.Lifeless.Length > 0 ? $"liveness probe failed: {task.Lifeless}" : UnhealthyContainer;
@@ -52,7 +49,8 @@ internal static class TaskEnd
     public static RuntimeException Refusal(TaskErrorKind interruption) =>
         new(RuntimeFailure.Rejected, TextOf(interruption)) { Details = TaskError.Of(interruption) };
 
-    public static bool IsOomKill(ContainerObservation ended) => ended is { OutOfMemory: true, ExitCode: Killed };
+    public static bool IsOomKill(ContainerObservation ended) =>
+        ended is { OutOfMemory: true, ExitCode: ContainerStatus.KilledExitCode };
 
     public static TaskStatus NotStarted(ContainerObservation created, DateTimeOffset now) => Interrupted(created, now)
         ?? Failed(created, now).WithError("the runtime did not start the container" + Suffix(created.Error));

@@ -133,8 +133,7 @@ public sealed record TaskRecord
     private bool MayRestartExclusively() => (Status.Suspension is not null || Assignment.InPlaceRestart is not null)
         && ServiceOptions.Exclusive.Read(Assignment.ServiceLabels);
 
-    /// <summary>Lets the task start if the other one is its <see cref="Assignment.StartsAfter"/>, and has ended.
-    /// </summary>
+    /// <summary>Lets the task start once its <see cref="Assignment.StartsAfter"/> has ended.</summary>
     public TaskRecord After(TaskRecord other) =>
         Assignment.Desired == TaskState.Ready && Assignment.StartsAfter == other.TaskId
         && other.Status.State.IsTerminal()
@@ -201,7 +200,7 @@ public sealed record TaskRecord
 
     /// <summary>
     /// Whether to send the status again after an assignment. Within a session that is needed in two cases: a restored
-    /// cluster assigns a task that has run here already, and older managers have dropped its image volumes.
+    /// cluster assigns a task that has run here already, and managers of version 0.3 have dropped its image volumes.
     /// </summary>
     public bool NeedsReport(TaskStatus known, bool isCompleteSet) => !IsKnownAs(known)
         && (isCompleteSet || !Status.ImageVolumes.IsEmpty

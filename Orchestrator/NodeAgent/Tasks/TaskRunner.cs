@@ -279,7 +279,6 @@ internal sealed class TaskRunner(
     }
 }
 
-/// <summary>A runner's callbacks.</summary>
 internal sealed record TaskRunnerEvents
 {
     /// <summary>The persisted state is out of date.</summary>

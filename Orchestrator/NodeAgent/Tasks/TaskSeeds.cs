@@ -16,7 +16,6 @@ internal sealed class TaskSeeds(AgentContext agent)
 
     private readonly KeyedLock _volumes = new();
 
-    /// <summary>The tasks of this node.</summary>
     public Func<ImmutableArray<TaskRecord>> Tasks { get; set; } = static () => [];
 
     /// <summary>Runs just before the start, when a predecessor that writes to the volume has stopped.</summary>

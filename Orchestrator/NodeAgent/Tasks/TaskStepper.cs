@@ -167,14 +167,11 @@ public static class TaskStepper
 
     private static Step Start(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
     {
-        ContainerFinding.None => new Step.Report(TaskEnd.Vanished(task, now)),
         ContainerFinding.Seen { Container: { State: ContainerState.Created } created } when task.Started =>
             new Step.Report(TaskEnd.NotStarted(created, now)),
         ContainerFinding.Seen { Container.State: ContainerState.Created } =>
             task.Assignment.Desired > TaskState.Ready ? new Step.Start(task.ContainerId) : new Step.Wait(null),
-        ContainerFinding.Seen { Container.State: ContainerState.Running } running => Run(task, running, now),
-        ContainerFinding.Seen { Container: { } ended } => new Step.Report(TaskEnd.OnExit(task, ended, now)),
-        _ => Inspect(task),
+        _ => Run(task, seen, now),
     };
 
     private static Step Run(TaskRecord task, ContainerFinding seen, DateTimeOffset now) => seen switch
@@ -449,7 +446,6 @@ public abstract record ContainerFinding
     /// <summary>The container has not been inspected since it may have changed.</summary>
     public static ContainerFinding Unknown { get; } = new NotLooked();
 
-    /// <summary>There is no container.</summary>
     public static ContainerFinding Absent { get; } = new None();
 
     /// <summary>The other containers of a pod; null unless they were inspected together with the main one.</summary>

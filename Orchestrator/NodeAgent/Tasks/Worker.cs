@@ -8,7 +8,8 @@ using Orchestrator.NodeAgent.Sessions;
 namespace Orchestrator.NodeAgent.Tasks;
 
 /// <summary>Runs the assigned tasks, with one runner per task, runtime events and a periodic full resync.</summary>
-internal sealed partial class Worker : IDisposable
+internal sealed partial class Worker(
+    AgentContext agent, RunnerTable runners, StatusOutbox outbox, ContainerDirectory directory) : IDisposable
 {
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -17,22 +18,10 @@ internal sealed partial class Worker : IDisposable
 
     private static readonly TimeSpan ReceiptTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly AgentContext _agent;
-    private readonly StatusOutbox _outbox;
-    private readonly RunnerTable _runners;
-    private readonly ContainerDirectory _directory;
-    private readonly Doubles _duplicates;
-    private readonly Signal _sweep;
-    private readonly ILogger _log;
+    private readonly Doubles _duplicates = new(agent);
+    private readonly Signal _sweep = new(agent.Clock);
+    private readonly ILogger _log = agent.Loggers.For("Agents.Worker");
     private bool _isSynced;
-
-    public Worker(AgentContext agent, RunnerTable runners, StatusOutbox outbox, ContainerDirectory directory)
-    {
-        (_agent, _runners, _outbox, _directory) = (agent, runners, outbox, directory);
-        _duplicates = new Doubles(agent);
-        _sweep = new Signal(agent.Clock);
-        _log = agent.Loggers.For("Agents.Worker");
-    }
 
     /// <summary>Called when the runtime does not list its containers.</summary>
     public Action ListFailed { get; init; } = static () => { };
@@ -42,13 +31,13 @@ internal sealed partial class Worker : IDisposable
     {
         try
         {
-            var found = await Timed.RunAsync(_directory.ListAsync, RestoreTimeout, _agent.Clock, ct);
-            _runners.Restore(tasks, found);
+            var found = await Timed.RunAsync(directory.ListAsync, RestoreTimeout, agent.Clock, ct);
+            runners.Restore(tasks, found);
             LogRestored(tasks.Length, found.Count);
         }
         catch (RuntimeException e)
         {
-            _runners.Restore(tasks, null);
+            runners.Restore(tasks, null);
             LogNoList(e);
         }
     }
@@ -58,7 +47,7 @@ internal sealed partial class Worker : IDisposable
     {
         try
         {
-            await Task.WhenAll(_runners.RunAsync(ct), WatchAsync(ct), SweepAsync(ct), _duplicates.RunAsync(ct));
+            await Task.WhenAll(runners.RunAsync(ct), WatchAsync(ct), SweepAsync(ct), _duplicates.RunAsync(ct));
         }
         catch (OperationCanceledException) when (ct.IsCancellationRequested)
         {
@@ -70,15 +59,15 @@ internal sealed partial class Worker : IDisposable
     {
         foreach (var assigned in set.Put)
         {
-            var task = _runners.Assign(assigned);
+            var task = runners.Assign(assigned);
             if (task.NeedsReport(assigned.Known, set.Complete))
-                _outbox.Put(task.TaskId, task.Status);
+                outbox.Put(task.TaskId, task.Status);
         }
         foreach (var task in set.Complete ? NotIn(set) : set.Removed)
             Drop(task);
         if (!set.Complete)
             return;
-        _agent.Files.KeepOnly(_runners.All().Select(runner => runner.TaskId));
+        agent.Files.KeepOnly(runners.All().Select(runner => runner.TaskId));
         Volatile.Write(ref _isSynced, true);
         _sweep.Set();
     }
@@ -86,16 +75,16 @@ internal sealed partial class Worker : IDisposable
     /// <summary>Stores received secrets and configs, and resumes the tasks that wait for them.</summary>
     public void Apply(TaskFileSet set)
     {
-        _agent.Files.Take(set);
+        agent.Files.Take(set);
         foreach (var value in set.Provided)
-            if (_runners.Find(value.TaskId) is { View.Task.Status.State: < TaskState.Ready } waiting)
+            if (runners.Find(value.TaskId) is { View.Task.Status.State: < TaskState.Ready } waiting)
             {
-                _agent.Files.Take(value);
+                agent.Files.Take(value);
                 waiting.Retry();
             }
         if (set.Put.IsEmpty)
             return;
-        foreach (var runner in _runners.All().Where(runner => IsWaiting(runner.View.Task)))
+        foreach (var runner in runners.All().Where(runner => IsWaiting(runner.View.Task)))
             runner.Retry();
 
         static bool IsWaiting(TaskRecord task) => task is { Status.State: TaskState.Preparing, RetryAt: not null }
@@ -105,54 +94,54 @@ internal sealed partial class Worker : IDisposable
     /// <summary>Renews service account tokens, and resumes the tasks that wait for their first one.</summary>
     public void Apply(TaskTokenSet set)
     {
-        if (_agent.Files.Take(set) is { } failure)
+        if (agent.Files.Take(set) is { } failure)
             LogTokenNotRenewed(failure);
         foreach (var task in set.Tokens.Keys)
-            if (_runners.Find(new TaskId(task)) is { View.Task.Status.State: TaskState.Preparing } runner)
+            if (runners.Find(new TaskId(task)) is { View.Task.Status.State: TaskState.Preparing } runner)
                 runner.Retry();
     }
 
     /// <inheritdoc cref="EngineOutage"/>
     public void Apply(EngineOutage outage)
     {
-        if (_agent.Runtime is IEngineRuntime engine)
-            outage.Apply(engine, _runners, _agent.Now);
+        if (agent.Runtime is IEngineRuntime engine)
+            outage.Apply(engine, runners, agent.Now);
     }
 
     /// <summary>Reports that this node's tasks take no new connections, until <see cref="Stay"/>.</summary>
     /// <returns>false if no task here receives connections</returns>
     public bool LeaveRotation(string reason)
     {
-        _outbox.ErrorOverride = reason;
-        var serving = _runners.Records().Where(LocalPorts.MayServe).ToArray();
+        outbox.ErrorOverride = reason;
+        var serving = runners.Records().Where(LocalPorts.MayServe).ToArray();
         foreach (var task in serving)
-            _outbox.Put(task.TaskId, task.Status);
+            outbox.Put(task.TaskId, task.Status);
         return serving.Length > 0;
     }
 
     /// <summary>Clears the error override. The next session reports the actual task statuses.</summary>
-    public void Stay() => _outbox.ErrorOverride = "";
+    public void Stay() => outbox.ErrorOverride = "";
 
     /// <summary>Stops and removes every task; completes when nothing is left.</summary>
     /// <exception cref="RuntimeException">the runtime does not respond; the tasks stop when it recovers</exception>
     public async Task StopAllAsync(CancellationToken ct)
     {
         Volatile.Write(ref _isSynced, true);
-        foreach (var runner in _runners.All())
+        foreach (var runner in runners.All())
             Drop(runner.TaskId);
         try
         {
-            while (await _directory.ListAsync(ct) is { Count: > 0 } remaining)
+            while (await directory.ListAsync(ct) is { Count: > 0 } remaining)
             {
                 Reconcile(remaining);
-                await _runners.WhenEmptyAsync(ct);
+                await runners.WhenEmptyAsync(ct);
             }
-            await _runners.WhenEmptyAsync(ct);
+            await runners.WhenEmptyAsync(ct);
         }
         catch (OperationCanceledException)
         {
-            foreach (var (task, seen) in _runners.All().Select(runner => runner.View))
-                LogRemaining(task.TaskId.Value, TaskStepper.Next(task, seen, _agent.Now), task.Failures);
+            foreach (var (task, seen) in runners.All().Select(runner => runner.View))
+                LogRemaining(task.TaskId.Value, TaskStepper.Next(task, seen, agent.Now), task.Failures);
             throw;
         }
     }
@@ -163,22 +152,22 @@ internal sealed partial class Worker : IDisposable
         while (true)
         {
             // Repeated, because an assignment may still arrive.
-            var running = _runners.All().Where(runner => !runner.View.Task.Status.State.IsTerminal()).ToArray();
+            var running = runners.All().Where(runner => !runner.View.Task.Status.State.IsTerminal()).ToArray();
             if (running.Length == 0)
                 break;
             foreach (var runner in running.Where(runner => runner.View.Task.Assignment.Desired < TaskState.Shutdown))
                 runner.EndWithHost();
-            await Task.Delay(ShutdownPoll, _agent.Clock, ct);
+            await Task.Delay(ShutdownPoll, agent.Clock, ct);
         }
-        for (var start = _agent.Clock.GetTimestamp();
-            !_outbox.IsEmpty && _agent.Clock.GetElapsedTime(start) < ReceiptTimeout;)
-            await Task.Delay(ShutdownPoll, _agent.Clock, ct);
+        for (var start = agent.Clock.GetTimestamp();
+            !outbox.IsEmpty && agent.Clock.GetElapsedTime(start) < ReceiptTimeout;)
+            await Task.Delay(ShutdownPoll, agent.Clock, ct);
     }
 
     /// <summary>Resyncs every task after the runtime has recovered.</summary>
     public void Recover()
     {
-        foreach (var runner in _runners.All())
+        foreach (var runner in runners.All())
         {
             runner.Retry();
             runner.Hint();
@@ -186,18 +175,18 @@ internal sealed partial class Worker : IDisposable
         _sweep.Set();
     }
 
-    public void Dispose() => _runners.Dispose();
+    public void Dispose() => runners.Dispose();
 
     private IEnumerable<TaskId> NotIn(AssignmentSet complete)
     {
         var assigned = complete.Put.Select(task => task.TaskId).ToHashSet();
-        return _runners.All().Select(runner => runner.TaskId).Where(task => !assigned.Contains(task));
+        return runners.All().Select(runner => runner.TaskId).Where(task => !assigned.Contains(task));
     }
 
     private void Drop(TaskId task)
     {
-        _runners.Find(task)?.Drop();
-        _outbox.Forget(task);
+        runners.Find(task)?.Drop();
+        outbox.Forget(task);
     }
 
     private async Task WatchAsync(CancellationToken ct)
@@ -206,14 +195,14 @@ internal sealed partial class Worker : IDisposable
         {
             try
             {
-                await foreach (var hint in _agent.Runtime.WatchAsync(ct))
+                await foreach (var hint in agent.Runtime.WatchAsync(ct))
                     OnEvent(hint);
             }
             catch (Exception e) when (!ct.IsCancellationRequested)
             {
                 LogWatchFailed(e);
             }
-            await Task.Delay(RetryDelay, _agent.Clock, ct);
+            await Task.Delay(RetryDelay, agent.Clock, ct);
             OnEvent(new RuntimeEvent(null));
         }
     }
@@ -223,31 +212,29 @@ internal sealed partial class Worker : IDisposable
     {
         if (hint.ContainerId is null)
             _sweep.Set();
-        foreach (var runner in _runners.All())
-        {
+        foreach (var runner in runners.All())
             if (hint.ContainerId is null || runner.View.Task.HasContainer(hint.ContainerId))
                 runner.Hint();
-        }
     }
 
     private async Task SweepAsync(CancellationToken ct)
     {
         while (true)
         {
-            await _sweep.WaitAsync(_agent.Options.SweepInterval, ct);
+            await _sweep.WaitAsync(agent.Options.SweepInterval, ct);
             try
             {
                 // Read first: only then has the comparison given every remaining container a runner.
                 var isSynced = Volatile.Read(ref _isSynced);
-                Reconcile(await _directory.ListAsync(ct));
+                Reconcile(await directory.ListAsync(ct));
                 if (isSynced)
-                    await _runners.Scratch.DeleteUnknownAsync(task => _runners.Find(task) is not null, ct);
+                    await runners.Scratch.DeleteUnknownAsync(task => runners.Find(task) is not null, ct);
             }
             catch (RuntimeException e)
             {
                 LogSweepFailed(e.Message);
                 ListFailed();
-                await Task.Delay(RetryDelay, _agent.Clock, ct);
+                await Task.Delay(RetryDelay, agent.Clock, ct);
             }
         }
     }
@@ -257,7 +244,7 @@ internal sealed partial class Worker : IDisposable
     {
         var containers = listed.ToLookup(container => container.TaskId);
         var duplicates = ImmutableArray.CreateBuilder<DuplicateContainer>();
-        foreach (var runner in _runners.All())
+        foreach (var runner in runners.All())
         {
             var (task, seen) = runner.View;
             var byOwnership = containers[runner.TaskId]
@@ -270,10 +257,10 @@ internal sealed partial class Worker : IDisposable
         _duplicates.Take(duplicates.DrainToImmutable());
         if (!Volatile.Read(ref _isSynced))
             return;
-        foreach (var container in listed.Where(container => _runners.Find(container.TaskId) is null))
+        foreach (var container in listed.Where(container => runners.Find(container.TaskId) is null))
         {
             LogLeftover(container.ContainerId, container.TaskId.Value);
-            _runners.CleanUp(container, isPod: containers[container.TaskId].Any(other => other.Member.Length > 0));
+            runners.CleanUp(container, isPod: containers[container.TaskId].Any(other => other.Member.Length > 0));
         }
     }
 

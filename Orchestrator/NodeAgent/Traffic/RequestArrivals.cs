@@ -12,7 +12,7 @@ internal sealed class RequestArrivals
     private TimeSpan? _readAt;
 
     /// <param name="now">monotonic</param>
-    /// <returns>null for the first reading of a running proxy, after a proxy's crash, and for an older proxy</returns>
+    /// <returns>null for a running proxy's first reading, after its crash, and for a proxy of version 0.2</returns>
     public ImmutableArray<RequestSample>? Add(ImmutableArray<ProxyReport> reports, TimeSpan now)
     {
         var (before, seconds) = (_admitted, (now - _readAt)?.TotalSeconds ?? 0);

@@ -110,9 +110,7 @@ internal sealed class Election(RaftState state)
     private void CountVote(MemberId voter)
     {
         _granted.Add(voter);
-        var votes = 0;
-        foreach (var member in state.Members.Effective.Members)
-            votes += member.Votes && _granted.Contains(member.Id) ? 1 : 0;
+        var votes = state.Members.Effective.Members.Count(member => member.Votes && _granted.Contains(member.Id));
         if (votes < state.Members.Effective.Quorum())
             return;
         if (state.Role == RaftRole.PreCandidate)

@@ -60,7 +60,6 @@ internal sealed class FlushPlanner(RaftLog log, HardState durable)
         };
     }
 
-    /// <summary>Records that the in-flight write is durable.</summary>
     public void Complete(Flush flush)
     {
         Invariant.Require(ReferenceEquals(flush, _inFlight), "the flush that is reported is the one under way");

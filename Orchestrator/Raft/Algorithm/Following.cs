@@ -117,9 +117,9 @@ internal sealed class Following(RaftState state)
     {
         if (append.Acknowledged <= state.Log.Last.Index || state.Disk.IsInstalling)
             return false;
-        state.LoseData($"member {state.Self} acknowledged entry {append.Acknowledged} to leader {append.From} in term "
-            + $"{append.Term}, but its log ends at {state.Log.Last.Index}: its disk lost data. Remove this member and "
-            + "join the host again as a new one");
+        state.LoseData($"member {state.Self} acknowledged entry {append.Acknowledged} to leader {append.From} in "
+            + $"term {append.Term}, but its log ends at {state.Log.Last.Index}: its disk lost data. Remove this member "
+            + "and join the host again as a new one");
         return true;
     }
 

@@ -232,19 +232,14 @@ internal sealed class Leading
     }
 
     /// <summary>A lagging voter would delay commits, so a promoted learner must be within one append.</summary>
-    private bool PromotesOnlyCaughtUp(Membership next)
-    {
-        foreach (var member in next.Members)
-        {
-            if (member.Votes && !_state.Members.Effective.IsVoter(member.Id) && !IsCaughtUp(member.Id))
-                return false;
-        }
-        return true;
-    }
+    private bool PromotesOnlyCaughtUp(Membership next) => next.Members
+        .Where(member => member.Votes && !_state.Members.Effective.IsVoter(member.Id))
+        .All(member => IsCaughtUp(member.Id));
 
     private bool IsCaughtUp(MemberId id)
     {
-        if (_table.Find(id) is not { State: ProgressState.Replicating } progress || progress.Silent >= ElectionTicks)
+        if (_table.Find(id) is not { State: ProgressState.Replicating } progress
+            || progress.Silent >= ElectionTicks)
             return false;
         var last = _state.Log.Last.Index;
         return progress.Match >= _state.Log.Base.Index

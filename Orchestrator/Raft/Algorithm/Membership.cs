@@ -83,7 +83,6 @@ internal static class MembershipChange
     public static Membership Promote(this Membership membership, MemberId id) =>
         membership.Replace(id, member => member with { Votes = true });
 
-    /// <summary>Makes a voter a learner.</summary>
     /// <exception cref="InvariantException">no such member</exception>
     public static Membership Demote(this Membership membership, MemberId id) =>
         membership.Replace(id, member => member with { Votes = false });

@@ -45,7 +45,6 @@ internal static class MembershipCodec
             "the membership data is invalid: it is damaged or was written by a newer version");
     }
 
-    /// <returns>false if the bytes are not a valid membership</returns>
     public static bool TryDecode(ReadOnlySpan<byte> bytes, out Membership membership)
     {
         var reader = new FieldReader(bytes);

@@ -20,7 +20,6 @@ internal sealed class MembershipHistory
 
     public Membership Committed => _known[0].Membership;
 
-    /// <summary>The log index of <see cref="Effective"/>.</summary>
     public ulong EffectiveIndex => _known[^1].Index;
 
     public bool HasUncommitted => _known.Count > 1;

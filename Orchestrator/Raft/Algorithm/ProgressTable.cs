@@ -40,7 +40,6 @@ internal sealed class ProgressTable(RaftState state)
 
     /// <summary>The largest number that a quorum of voters has reached.</summary>
     /// <param name="own">this member's value</param>
-    /// <param name="valueOf">selects a peer's value</param>
     public ulong Agreed(ulong own, Func<ReplicationProgress, ulong> valueOf)
     {
         var count = _voters.Length + (_selfVotes ? 1 : 0);
@@ -58,7 +57,8 @@ internal sealed class ProgressTable(RaftState state)
         var (timeout, grace) = (state.Options.ElectionTicks, state.Options.GraceTicks);
         // The host check costs a system call, so the common case skips it.
         return IsQuorum(peer => peer.Silent < timeout)
-            || IsQuorum(peer => peer.Silent < timeout || (peer.Silent < timeout + grace && isHostUp(peer.Id)));
+            || IsQuorum(peer =>
+                peer.Silent < timeout || (peer.Silent < timeout + grace && isHostUp(peer.Id)));
     }
 
     /// <summary>The most up-to-date of the recently active voters.</summary>

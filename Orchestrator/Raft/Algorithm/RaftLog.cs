@@ -95,7 +95,6 @@ internal sealed class RaftLog
         return Copy(first, (int)(_submitted + 1 - first));
     }
 
-    /// <summary>Marks the in-flight flush as complete.</summary>
     public void FlushDone() => Durable = Math.Max(Durable, _inFlight);
 
     /// <summary>Resets the log after a snapshot was installed.</summary>
@@ -107,7 +106,6 @@ internal sealed class RaftLog
         Durable = _submitted = _inFlight = snapshot.Index;
     }
 
-    /// <summary>Forgets the entries below <paramref name="index"/>.</summary>
     public void DropBelow(ulong index)
     {
         if (index <= Base.Index + 1)

@@ -33,7 +33,6 @@ internal sealed class RaftState
     public ElectionTimer Timer { get; }
     public Outbox Outbox { get; } = new();
 
-    /// <summary>A follower's pending ReadIndex requests.</summary>
     public FollowerReads Asked { get; }
 
     public RaftRole Role { get; private set; }
@@ -66,7 +65,6 @@ internal sealed class RaftState
     /// <summary>Becomes a follower in a higher term whose leader is not known yet.</summary>
     public void EnterTerm(ulong term) => StartTerm(term, MemberId.None, RaftRole.Follower);
 
-    /// <summary>Increments the term and votes for itself.</summary>
     public void BecomeCandidate()
     {
         StartTerm(Term + 1, Self, RaftRole.Candidate);
@@ -82,7 +80,8 @@ internal sealed class RaftState
 
     public void BecomeLeader()
     {
-        Invariant.Require(Role == RaftRole.Candidate && Disk.IsBound, "only votes that are durable make a leader");
+        Invariant.Require(
+            Role == RaftRole.Candidate && Disk.IsBound, "only votes that are durable make a leader");
         Role = RaftRole.Leader;
         SetLeader(Self);
         Leading = new Leading(this);

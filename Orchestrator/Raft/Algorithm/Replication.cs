@@ -64,7 +64,8 @@ internal sealed class Replication(RaftState state, ProgressTable table)
     /// </summary>
     private bool NeedsCommitUpdate(ReplicationProgress progress) =>
         progress.SentCommit < state.Commit && progress.State == ProgressState.Replicating
-        && (progress.IsCommitUpdateDue || progress.SentCommit < progress.Awaited) && progress.HasRoom(state.Options);
+        && (progress.IsCommitUpdateDue || progress.SentCommit < progress.Awaited)
+        && progress.HasRoom(state.Options);
 
     private void SendEntries(ReplicationProgress progress, ulong round)
     {

@@ -38,7 +38,6 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
     /// <summary>The latest read round that the peer acknowledged.</summary>
     public ulong AckedRound { get; private set; }
 
-    /// <summary>A heartbeat is due.</summary>
     public bool IsDue { get; set; }
 
     /// <summary>A tick has passed since the commit index was last sent.</summary>
@@ -63,7 +62,6 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
         AckedRound = Math.Max(AckedRound, round);
     }
 
-    /// <summary>Records that an append was sent, with or without entries.</summary>
     public void Told(ulong commit, ulong round)
     {
         SentCommit = commit;
@@ -73,7 +71,6 @@ internal sealed class ReplicationProgress(MemberId id, ulong next)
         ProbeSent = true;
     }
 
-    /// <summary>Records that the entries up to <paramref name="last"/> are in flight.</summary>
     public void Sent(ulong last, long bytes)
     {
         _inflight.Enqueue((last, bytes));

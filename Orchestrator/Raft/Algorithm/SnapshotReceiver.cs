@@ -16,7 +16,10 @@ internal sealed class SnapshotReceiver(RaftState state, ReceivedPart part)
         if (chunk.Position.Index <= state.Commit || state.Log.Contains(chunk.Position))
             Skip(chunk);
         else if (IsNext(chunk))
-            Write(chunk);
+        {
+            _part = new ReceivedPart(chunk.Position, chunk.Offset, chunk.Total);
+            state.Disk.Write(chunk);
+        }
         else
             Reply(chunk.Position, IsSame(chunk) ? _part.Bytes : 0, isInstalled: false);
     }
@@ -35,12 +38,6 @@ internal sealed class SnapshotReceiver(RaftState state, ReceivedPart part)
     {
         state.CommitTo(chunk.Position.Index);
         Reply(state.Log.PositionAt(state.Commit), 0, isInstalled: true);
-    }
-
-    private void Write(Message.SnapshotChunk chunk)
-    {
-        _part = new ReceivedPart(chunk.Position, chunk.Offset, chunk.Total);
-        state.Disk.Write(chunk);
     }
 
     /// <summary>The next chunk of the current snapshot, or the first chunk of another.</summary>

@@ -114,19 +114,14 @@ internal sealed class DurableLog : IDisposable
         var target = _buffer.AsSpan(0, size);
         foreach (var entry in entries)
         {
-            Advance(entry);
+            Invariant.Require(entry.Index == LastIndex + 1, "entries are appended without gaps");
+            Invariant.Require(entry.Term >= LastTerm, "terms never fall");
+            LastIndex = entry.Index;
+            LastTerm = entry.Term;
             _active!.Encode(target[..RecordFormat.Size(entry)], entry);
             target = target[RecordFormat.Size(entry)..];
         }
         return _buffer.AsSpan(0, size);
-    }
-
-    private void Advance(in LogEntry entry)
-    {
-        Invariant.Require(entry.Index == LastIndex + 1, "entries are appended without gaps");
-        Invariant.Require(entry.Term >= LastTerm, "terms never fall");
-        LastIndex = entry.Index;
-        LastTerm = entry.Term;
     }
 
     private void BeginSegment()

@@ -8,7 +8,7 @@ internal static class FileHeader
 {
     public const int Size = 16;
 
-    /// <summary>Version 1 had neither encryption nor members.</summary>
+    /// <summary>Format 1, from before swarmnet 0.1, had neither encryption nor members.</summary>
     public const uint Version = 2;
 
     private const int CheckedSize = 12;

@@ -7,7 +7,6 @@ internal static class LogDirectory
 {
     private const int OwnerOnly = 0x1C0; // rwx------
 
-    /// <summary>Creates the directory and any missing parents.</summary>
     public static void Create(ILogDisk disk, string directory)
     {
         if (Directory.Exists(directory))

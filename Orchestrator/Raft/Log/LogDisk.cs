@@ -9,7 +9,6 @@ internal interface ILogDisk
     /// <summary>Creates a file that only this user can read; fails if it exists.</summary>
     DiskFile Create(string path);
 
-    /// <summary>Opens an existing file for writing.</summary>
     DiskFile Open(string path);
 
     /// <summary>Writes all bytes at the offset, or throws: then any part of them may be in the file.</summary>

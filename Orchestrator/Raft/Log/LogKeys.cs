@@ -34,7 +34,6 @@ internal sealed class LogKeys
     /// <summary>Whether a key is kept for old files only.</summary>
     public bool HasOld => _keys.Length > 1;
 
-    /// <summary>The key file's modification time.</summary>
     public DateTimeOffset ChangedAt => File.GetLastWriteTimeUtc(_path);
 
     /// <summary>A cryptographically secure source for keys, salts and nonces.</summary>

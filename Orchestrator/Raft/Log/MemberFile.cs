@@ -95,7 +95,7 @@ internal sealed class MemberFile(string directory, ILogDisk disk)
         });
     }
 
-    /// <summary>Format 1 had a single manager, so any vote is for itself.</summary>
+    /// <summary>Format 1, from before version 0.1, had a single manager, so any vote is for itself.</summary>
     private static LoadedMember? ParseFirstFormat(byte[] bytes, StoredMember assumed)
     {
         if (bytes.Length < FirstFormatTextOffset + sizeof(uint))

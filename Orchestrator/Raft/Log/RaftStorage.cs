@@ -11,40 +11,31 @@ namespace Orchestrator.Raft.Log;
 /// <see cref="ReadChunk"/> concurrently. After an exception from any call except <see cref="ReadChunk"/>, nothing may
 /// be acknowledged any more, and the process must exit.
 /// </remarks>
-internal sealed class RaftStorage : IDisposable
+internal sealed class RaftStorage(StorageContext context) : IDisposable
 {
-    private readonly StorageContext _context;
-    private readonly SnapshotReads _reads;
-    private ReceivedSnapshot? _received;
+    private readonly SnapshotReads _reads = new(context.Home);
+    private ReceivedSnapshot? _received = context.Received;
     private bool _failed;
 
-    public RaftStorage(StorageContext context)
-    {
-        _context = context;
-        _reads = new SnapshotReads(context.Home);
-        _received = context.Received;
-        Member = context.Member;
-    }
-
     /// <summary>The member's identity and its last saved hard state.</summary>
-    public StoredMember Member { get; private set; }
+    public StoredMember Member { get; private set; } = context.Member;
 
     /// <summary>Oldest entry on the disk; one more than the last when there is none.</summary>
-    public ulong FirstIndex => _context.Log.FirstIndex;
+    public ulong FirstIndex => context.Log.FirstIndex;
 
-    public ulong LastIndex => _context.Log.LastIndex;
+    public ulong LastIndex => context.Log.LastIndex;
 
     /// <summary>
     /// A file may still be encrypted with an old key. Two more snapshots with <see cref="RemoveThrough"/> and one new
     /// entry remove all such files.
     /// </summary>
-    public bool HasOldKeys => _context.Home.Keys.HasOld;
+    public bool HasOldKeys => context.Home.Keys.HasOld;
 
     /// <summary>Id of the key that new files get.</summary>
-    public ulong KeyId => _context.Home.Keys.Active.Id;
+    public ulong KeyId => context.Home.Keys.Active.Id;
 
     /// <summary>When a key was last created or deleted.</summary>
-    public DateTimeOffset KeysChangedAt => _context.Home.Keys.ChangedAt;
+    public DateTimeOffset KeysChangedAt => context.Home.Keys.ChangedAt;
 
     /// <summary>Whether the directory contains member state, which then determines the member's identity.</summary>
     public static bool HoldsMember(string directory) =>
@@ -88,8 +79,8 @@ internal sealed class RaftStorage : IDisposable
     /// <returns>the last index that recovery no longer needs, for <see cref="RemoveThrough"/></returns>
     public ulong WriteSnapshot(LogPosition position, StreamedContent content)
     {
-        _context.Snapshots.Write(position, content);
-        return _context.Snapshots.Removable;
+        context.Snapshots.Write(position, content);
+        return context.Snapshots.Removable;
     }
 
     /// <summary>Reads a snapshot chunk to send to a peer; null if the snapshot no longer exists.</summary>
@@ -105,7 +96,7 @@ internal sealed class RaftStorage : IDisposable
     public void RemoveThrough(ulong index)
     {
         Begin();
-        _context.Log.RemoveThrough(Math.Min(index, _context.Snapshots.Removable));
+        context.Log.RemoveThrough(Math.Min(index, context.Snapshots.Removable));
         DropUnusedKeys();
         _failed = false;
     }
@@ -114,7 +105,7 @@ internal sealed class RaftStorage : IDisposable
     public void Rotate()
     {
         Begin();
-        _context.Home.Keys.Rotate();
+        context.Home.Keys.Rotate();
         _failed = false;
     }
 
@@ -134,8 +125,8 @@ internal sealed class RaftStorage : IDisposable
         Invariant.Require(member.First.Incarnation != Member.First.Incarnation, "another group");
         _received?.Delete(); // a snapshot that was being received is the old group's
         var position = new LogPosition(LastIndex + 1, Member.HardState.Term + 1);
-        SnapshotFile.Write(_context.Home, position.Index, SnapshotContent.Of(position, member.First, state));
-        _context.MemberFile.Save(new StoredMember
+        SnapshotFile.Write(context.Home, position.Index, SnapshotContent.Of(position, member.First, state));
+        context.MemberFile.Save(new StoredMember
         {
             Id = member.Id,
             Node = Member.Node,
@@ -148,8 +139,8 @@ internal sealed class RaftStorage : IDisposable
     {
         _reads.Dispose();
         _received?.Dispose();
-        _context.Log.Dispose();
-        _context.Lock.Dispose();
+        context.Log.Dispose();
+        context.Lock.Dispose();
     }
 
     private void Begin()
@@ -163,7 +154,7 @@ internal sealed class RaftStorage : IDisposable
         if (_received?.Position != chunk.Position || chunk.Offset == 0)
         {
             _received?.Delete();
-            _received = ReceivedSnapshot.Begin(_context.Home, chunk);
+            _received = ReceivedSnapshot.Begin(context.Home, chunk);
         }
         _received.Append(chunk);
         return isLast ? Install(_received) : null;
@@ -171,10 +162,10 @@ internal sealed class RaftStorage : IDisposable
 
     private StoredSnapshot Install(ReceivedSnapshot received)
     {
-        Invariant.Require(received.Position.Index > _context.Snapshots.Newest, "a snapshot replaces older ones");
+        Invariant.Require(received.Position.Index > context.Snapshots.Newest, "a snapshot replaces older ones");
         var snapshot = received.Complete();
-        _context.Snapshots.Write(snapshot.Position, SnapshotFiles.Content(snapshot));
-        _context.Log.StartAfterSnapshot(snapshot.Position);
+        context.Snapshots.Write(snapshot.Position, SnapshotFiles.Content(snapshot));
+        context.Log.StartAfterSnapshot(snapshot.Position);
         received.Delete();
         _received = null;
         DropUnusedKeys();
@@ -185,27 +176,27 @@ internal sealed class RaftStorage : IDisposable
     {
         Invariant.Require(hardState.Term >= Member.HardState.Term, "terms never fall");
         var member = Member with { HardState = hardState };
-        _context.MemberFile.Save(member);
+        context.MemberFile.Save(member);
         Member = member;
     }
 
     private void Append(ImmutableArray<LogEntry> entries)
     {
-        Invariant.Require(entries[0].Index > _context.Snapshots.Newest, "what a snapshot stands for is never cut");
-        _context.Log.Append(entries);
+        Invariant.Require(entries[0].Index > context.Snapshots.Newest, "what a snapshot stands for is never cut");
+        context.Log.Append(entries);
     }
 
     private void DropUnusedKeys()
     {
         if (!HasOldKeys)
             return;
-        if (_received is { } received && received.Position.Index <= _context.Snapshots.Newest)
+        if (_received is { } received && received.Position.Index <= context.Snapshots.Newest)
         {
             received.Delete(); // a newer snapshot has superseded it, and it would keep its key in use
             _received = null;
         }
-        _context.Snapshots.WithKeyIds(ofSnapshots => _context.Home.Keys.Retain(
-            ofSnapshots.Concat(_context.Log.KeyIds).Append(_received?.KeyId ?? 0).ToHashSet()));
+        context.Snapshots.WithKeyIds(ofSnapshots => context.Home.Keys.Retain(
+            ofSnapshots.Concat(context.Log.KeyIds).Append(_received?.KeyId ?? 0).ToHashSet()));
     }
 }
 

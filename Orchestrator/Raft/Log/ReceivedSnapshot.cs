@@ -11,7 +11,6 @@ namespace Orchestrator.Raft.Log;
 internal sealed class ReceivedSnapshot : IDisposable
 {
     private readonly LogEnv _env;
-    private readonly string _path;
     private readonly DiskFile _file;
     private readonly RecordCipher _cipher;
     private long _end;
@@ -19,7 +18,6 @@ internal sealed class ReceivedSnapshot : IDisposable
     private ReceivedSnapshot(LogEnv env, DiskFile file, SealedHeader header)
     {
         _env = env;
-        _path = file.Path;
         _file = file;
         _cipher = RecordCipher.ForWriting(header.Cipher(env.Keys, file.Path), env.Keys.Random);
         _end = SealedHeader.Size;
@@ -82,19 +80,19 @@ internal sealed class ReceivedSnapshot : IDisposable
     /// <exception cref="LogException">the snapshot is corrupt; the received file is deleted</exception>
     public StoredSnapshot Complete()
     {
-        if (Length == Total && Total <= Array.MaxLength && SnapshotContent.Parse(Read(), _path) is { } snapshot
+        if (Length == Total && Total <= Array.MaxLength && SnapshotContent.Parse(Read(), _file.Path) is { } snapshot
             && snapshot.Position == Position)
             return snapshot;
         Delete();
         throw new LogException(LogFailure.Corrupt, $"the snapshot at index {Position.Index} that the leader sent is "
-            + $"corrupt: checksum mismatch. {_path} was deleted; nothing else was changed. Restart the manager to "
+            + $"corrupt: checksum mismatch. {_file.Path} was deleted; nothing else was changed. Restart the manager to "
             + "request the snapshot again. If that also fails, check the leader's disk.");
     }
 
     public void Delete()
     {
         Dispose();
-        _env.Disk.Delete(_path);
+        _env.Disk.Delete(_file.Path);
     }
 
     public void Dispose()
@@ -132,7 +130,7 @@ internal sealed class ReceivedSnapshot : IDisposable
     private byte[] Read()
     {
         var (content, filled) = (new byte[Total], 0);
-        using var window = new FileWindow(_path);
+        using var window = new FileWindow(_file.Path);
         for (var at = (long)SealedHeader.Size; ReceivedChunk.TryRead(window, ref at, _cipher, out var piece);)
         {
             piece.Bytes.CopyTo(content, filled);

@@ -18,7 +18,6 @@ internal sealed class SegmentFile : IDisposable
 
     public Segment Segment => new(Header.Number, Header.KeyId);
 
-    /// <summary>The offset of the first record.</summary>
     public int RecordsOffset => Header.Bytes.Length;
 
     /// <exception cref="LogException">the header is damaged, or the key is missing</exception>

@@ -28,7 +28,8 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
                 continue;
             if (isLast && Damage.IsTornTail(_window, End))
                 return false;
-            throw Corrupt(End, isLast ? $"the record at index {NextIndex} is damaged, and not by an interrupted write"
+            throw Corrupt(isLast
+                ? $"the record at index {NextIndex} is damaged, and not by an interrupted write"
                 : $"the record at index {NextIndex} is damaged or truncated, and later segments exist");
         }
         return true;
@@ -40,7 +41,7 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
     {
         while (NextIndex <= index)
             if (End >= _window.Length || !TryReadRecord(null))
-                throw Corrupt(End, $"the record at index {NextIndex} was damaged after it was written");
+                throw Corrupt($"the record at index {NextIndex} was damaged after it was written");
     }
 
     private bool TryReadRecord(Action<LogEntry>? replay)
@@ -62,19 +63,19 @@ internal sealed class SegmentScan(SegmentFile file, ulong lastTerm)
 
     private byte[] Payload(ReadOnlySpan<byte> record, in RecordHeader header) =>
         RecordFormat.Payload(record, header, file.Cipher)
-            ?? throw Corrupt(End, $"the record at index {NextIndex} was modified without the encryption key");
+            ?? throw Corrupt($"the record at index {NextIndex} was modified without the encryption key");
 
     private void RequireSequence(RecordHeader header)
     {
         if (header.Index != NextIndex)
-            throw Corrupt(End, $"the record has index {header.Index}, expected {NextIndex}");
+            throw Corrupt($"the record has index {header.Index}, expected {NextIndex}");
         if (header.Term < LastTerm)
-            throw Corrupt(End, $"the record's term {header.Term} is lower than the previous term {LastTerm}");
+            throw Corrupt($"the record's term {header.Term} is lower than the previous term {LastTerm}");
         if (header.BatchOffset < LastBatch || header.BatchOffset > End)
-            throw Corrupt(End, $"the record has an invalid batch offset {header.BatchOffset}");
+            throw Corrupt($"the record has an invalid batch offset {header.BatchOffset}");
         if (!Enum.IsDefined(header.Kind))
-            throw Corrupt(End, $"the record has an unknown kind {(byte)header.Kind}");
+            throw Corrupt($"the record has an unknown kind {(byte)header.Kind}");
     }
 
-    private LogException Corrupt(long offset, string problem) => Corruption.At(_window.Path, offset, problem);
+    private LogException Corrupt(string problem) => Corruption.At(_window.Path, End, problem);
 }

@@ -63,7 +63,6 @@ internal sealed class SegmentWriter : IDisposable
 
     public void Flush() => _disk.Flush(_file);
 
-    /// <summary>Truncates the file after the last record.</summary>
     public void Trim() => SetLength(End);
 
     public void Dispose()

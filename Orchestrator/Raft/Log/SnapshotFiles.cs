@@ -48,7 +48,7 @@ internal sealed partial class SnapshotFiles(LogEnv env)
     }
 
     /// <summary>
-    /// Deletes snapshots that are older than the loaded one and whose key is gone. Earlier versions could leave them
+    /// Deletes snapshots that are older than the loaded one and whose key is gone. Versions up to 0.2 could leave them
     /// behind at a power cut.
     /// </summary>
     public void DropKeyless()

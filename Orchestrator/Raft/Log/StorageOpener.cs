@@ -50,7 +50,7 @@ internal sealed class StorageOpener
         if (Directory.EnumerateFiles(_directory).Any(path => Path.GetFileName(path) != DataFiles.Lock))
             throw new LogException(LogFailure.InUse, $"{_directory} contains files of another Raft log. Nothing was "
                 + "changed. Specify a directory that is empty or does not exist.");
-        var home = Home(mayCreateKeys: true, NullLogger.Instance);
+        var home = OpenEnv(mayCreateKeys: true, NullLogger.Instance);
         SnapshotFile.Write(home, snapshot.Position.Index, SnapshotFiles.Content(snapshot));
         _memberFile.Save(NewMember with { HardState = new HardState(snapshot.Position.Term, MemberId.None) });
     }
@@ -61,7 +61,7 @@ internal sealed class StorageOpener
         var loaded = LoadMember();
         var member = loaded?.Member ?? NewMember;
         var isCurrentFormat = loaded is { IsFirstFormat: false };
-        var home = Home(mayCreateKeys: !isCurrentFormat, logger);
+        var home = OpenEnv(mayCreateKeys: !isCurrentFormat, logger);
         var snapshots = new SnapshotFiles(home);
         var snapshot = snapshots.Load(member.First);
         var entries = new RecoveredEntries(snapshot.Start.Snapshot.Index, _options);
@@ -108,7 +108,7 @@ internal sealed class StorageOpener
         return loaded;
     }
 
-    private LogEnv Home(bool mayCreateKeys, ILogger logger) => new()
+    private LogEnv OpenEnv(bool mayCreateKeys, ILogger logger) => new()
     {
         Directory = _directory,
         Disk = _disk,

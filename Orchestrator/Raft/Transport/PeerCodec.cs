@@ -29,10 +29,25 @@ internal static class PeerCodec
             Message.PreVoteReply reply => frame with { Kind = PeerFrameKind.PreVoteReply, Yes = reply.Granted },
             Message.Vote vote => At(frame, vote.Last) with { Kind = PeerFrameKind.Vote, Yes = vote.IsTransfer },
             Message.VoteReply reply => frame with { Kind = PeerFrameKind.VoteReply, Yes = reply.Granted },
-            Message.Append append => ToFrame(append, frame),
-            Message.AppendReply reply => ToFrame(reply, frame),
-            Message.SnapshotChunk chunk => ToFrame(chunk, frame),
-            Message.SnapshotReply reply => ToFrame(reply, frame),
+            Message.Append append => At(frame, append.Previous) with
+            {
+                Kind = PeerFrameKind.Append, Entries = [.. append.Entries.Select(ToEntry)], Commit = append.Commit,
+                ReadRound = append.ReadRound, Acknowledged = append.Acknowledged,
+            },
+            Message.AppendReply reply => At(frame, reply.Match) with
+            {
+                Kind = PeerFrameKind.AppendReply, Yes = reply.Accepted, ReadRound = reply.ReadRound,
+                Refused = reply.Refused,
+            },
+            Message.SnapshotChunk chunk => At(frame, chunk.Position) with
+            {
+                Kind = PeerFrameKind.SnapshotChunk, Bytes = chunk.Bytes, Offset = chunk.Offset, Total = chunk.Total,
+                Membership = MembershipCodec.Encode(chunk.Membership),
+            },
+            Message.SnapshotReply reply => At(frame, reply.Position) with
+            {
+                Kind = PeerFrameKind.SnapshotReply, Offset = reply.Next, Yes = reply.Installed,
+            },
             Message.TimeoutNow => frame with { Kind = PeerFrameKind.TimeoutNow },
             Message.Forward forward => frame with
             {
@@ -92,39 +107,6 @@ internal static class PeerCodec
 
     private static PeerFrame At(PeerFrame frame, LogPosition position) =>
         frame with { Index = position.Index, IndexTerm = position.Term };
-
-    private static PeerFrame ToFrame(Message.Append append, PeerFrame frame) => At(frame, append.Previous) with
-    {
-        Kind = PeerFrameKind.Append,
-        Entries = [.. append.Entries.Select(ToEntry)],
-        Commit = append.Commit,
-        ReadRound = append.ReadRound,
-        Acknowledged = append.Acknowledged,
-    };
-
-    private static PeerFrame ToFrame(Message.AppendReply reply, PeerFrame frame) => At(frame, reply.Match) with
-    {
-        Kind = PeerFrameKind.AppendReply,
-        Yes = reply.Accepted,
-        ReadRound = reply.ReadRound,
-        Refused = reply.Refused,
-    };
-
-    private static PeerFrame ToFrame(Message.SnapshotChunk chunk, PeerFrame frame) => At(frame, chunk.Position) with
-    {
-        Kind = PeerFrameKind.SnapshotChunk,
-        Bytes = chunk.Bytes,
-        Offset = chunk.Offset,
-        Total = chunk.Total,
-        Membership = MembershipCodec.Encode(chunk.Membership),
-    };
-
-    private static PeerFrame ToFrame(Message.SnapshotReply reply, PeerFrame frame) => At(frame, reply.Position) with
-    {
-        Kind = PeerFrameKind.SnapshotReply,
-        Offset = reply.Next,
-        Yes = reply.Installed,
-    };
 
     private static PeerEntry ToEntry(LogEntry entry) =>
         new() { Term = entry.Term, Kind = (int)entry.Kind, Payload = entry.Payload };

@@ -33,15 +33,11 @@ internal static partial class PeerEndpoint
             await context.Response.Body.FlushAsync(ct);
             await receiver.ReadAsync(context.Request.Body, hello, peer, ct);
         }
-        catch (PeerRefusedException e)
+        catch (Exception e) when (e is PeerRefusedException or InvalidDataException)
         {
             LogRefused(logger, context.Connection.RemoteIpAddress?.ToString() ?? "?", e.Message);
-            await ClusterCall.RefuseAsync(context, e.Status, e.Message);
-        }
-        catch (InvalidDataException e)
-        {
-            LogRefused(logger, context.Connection.RemoteIpAddress?.ToString() ?? "?", e.Message);
-            await ClusterCall.RefuseAsync(context, StatusCodes.Status400BadRequest, e.Message);
+            var status = (e as PeerRefusedException)?.Status ?? StatusCodes.Status400BadRequest;
+            await ClusterCall.RefuseAsync(context, status, e.Message);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

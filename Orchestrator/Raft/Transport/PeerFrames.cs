@@ -30,7 +30,7 @@ public sealed record PeerHello
     /// </summary>
     [Key(4)] public string Address { get; init; } = "";
 
-    /// <summary>The latest command format that the sender reads. The default is for the first release.</summary>
+    /// <summary>The latest command format that the sender reads. Version 0.1 sends none.</summary>
     [Key(5)] public int Format { get; init; } = 4;
 }
 

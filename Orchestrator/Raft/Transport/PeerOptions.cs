@@ -14,7 +14,6 @@ internal sealed record PeerOptions
     /// <summary>Queued frames are batched into one write until it reaches this size.</summary>
     public int WriteBytes { get; init; } = 256 * 1024;
 
-    /// <summary>Longest frame that is accepted.</summary>
     public int MaxFrameBytes { get; init; } = 16 * 1024 * 1024;
 
     /// <summary>The timeout from the first packet until the peer has accepted the stream.</summary>

@@ -32,11 +32,8 @@ internal sealed class PeerProbe(ClusterConnector connector, TimeProvider time)
             var links = RecordSerializer.Deserialize<PeerLinks>(body);
             return new ProbedPeer(links, links.Now - (time.GetUtcNow() - (roundTrip / 2)), roundTrip);
         }
-        catch (Exception e) when (e is HttpRequestException or InvalidDataException or UriFormatException)
-        {
-            return null;
-        }
-        catch (OperationCanceledException) when (!ct.IsCancellationRequested)
+        catch (Exception e) when (e is HttpRequestException or InvalidDataException or UriFormatException
+            || (e is OperationCanceledException && !ct.IsCancellationRequested))
         {
             return null;
         }

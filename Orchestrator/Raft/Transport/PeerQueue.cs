@@ -12,12 +12,10 @@ internal sealed class PeerQueue(PeerOptions options)
     private long _bytes;
     private long _dropped;
 
-    /// <summary>The total size of the queued messages.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     public int Count => _channel.Reader.Count;
 
-    /// <summary>The total number of dropped messages.</summary>
     public long Dropped => Volatile.Read(ref _dropped);
 
     /// <summary>Only one thread may call this at a time.</summary>

@@ -19,7 +19,6 @@ internal sealed class PeerReceiver(
     /// <summary>Whether a node with a manager's certificate is still a manager.</summary>
     public Func<PeerIdentity, bool> IsManager { private get; init; } = static _ => true;
 
-    /// <returns>the sender's identity</returns>
     /// <exception cref="PeerRefusedException">the stream is rejected</exception>
     public PeerIdentity Check(PeerHello hello, PeerIdentity? peer)
     {

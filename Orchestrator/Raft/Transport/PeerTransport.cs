@@ -94,7 +94,6 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
 
     public bool IsHostUp(MemberId member) => _senders.GetValueOrDefault(member)?.IsHostUp == true;
 
-    /// <summary>Bytes that wait to be sent to a member.</summary>
     public long QueuedTo(MemberId member) => _senders.GetValueOrDefault(member)?.Queue.Bytes ?? 0;
 
     public async ValueTask DisposeAsync()
@@ -137,8 +136,6 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
             .Where(address => address.Length > 0).Distinct(StringComparer.Ordinal),
     ];
 
-    private PeerRoute Route(MemberId member) => new(_self, member, _incarnation) { Format = _format };
-
     /// <summary>Keeps a removed member's sender for a while, so that it learns of its removal.</summary>
     private void RetireSender(ImmutableSortedDictionary<MemberId, PeerSender>.Builder next, MemberId gone)
     {
@@ -158,7 +155,8 @@ internal sealed class PeerTransport(PeerContext context) : IPeerTransport, IAsyn
             sender.EndAfter(TimeSpan.Zero);
             _replaced.Add(sender);
         }
-        next[member] = new PeerSender(Route(member), addresses, context);
+        var route = new PeerRoute(_self, member, _incarnation) { Format = _format };
+        next[member] = new PeerSender(route, addresses, context);
     }
 
     private sealed class Connection(PeerTransport transport, MemberId member, int format) : IDisposable

@@ -4,7 +4,6 @@ using Engine = Docker.DotNet.Models;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Runs commands in containers of an engine.</summary>
 internal sealed class ContainerCommands(EngineClient client, TimeProvider time)
 {
     /// <inheritdoc cref="IContainerRuntime.ExecuteAsync"/>

@@ -95,29 +95,24 @@ internal sealed partial class ContainerCreator(
         }
     }
 
+    /// <summary>Fetches the image if it is missing, and adopts a container that already has the name.</summary>
     private async Task<string> CreateAsync(RuntimeTask task, CreateContainerParameters body, CancellationToken ct)
     {
         try
         {
-            return await CreateWithImageAsync(task, body, ct);
+            try
+            {
+                return await CreateNowAsync(body, ct);
+            }
+            catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+            {
+                body.Image = await _images.FetchAsync(task, ct);
+                return await CreateNowAsync(body, ct);
+            }
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.Conflict)
         {
             return await AdoptAsync(task, e, ct);
-        }
-    }
-
-    private async Task<string> CreateWithImageAsync(
-        RuntimeTask task, CreateContainerParameters body, CancellationToken ct)
-    {
-        try
-        {
-            return await CreateNowAsync(body, ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            body.Image = await _images.FetchAsync(task, ct);
-            return await CreateNowAsync(body, ct);
         }
     }
 

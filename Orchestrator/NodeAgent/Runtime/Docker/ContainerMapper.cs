@@ -10,7 +10,6 @@ internal static class ContainerMapper
     private static readonly Version ManyNetworksApi = new(1, 44);
 
     private const string ResolverPath = "/etc/resolv.conf";
-    private const string GatewayPrefix = "gw@";
     private const string ReversePathFilter = "net.ipv4.conf.all.rp_filter";
 
     /// <exception cref="RuntimeException">Rejected: the engine is too old for what the task needs</exception>
@@ -40,7 +39,6 @@ internal static class ContainerMapper
         return EngineSecurity.AddTo(body, task);
     }
 
-    /// <summary>Adds the networks that the task joins.</summary>
     /// <param name="names">the networks' names in the engine</param>
     /// <returns>the networks that this engine can connect only after the container is created</returns>
     public static Dictionary<string, Engine.EndpointSettings> Join(
@@ -166,12 +164,7 @@ internal static class ContainerMapper
     /// </summary>
     private static DnsConfig? GatewayDns(RuntimeTask task) => SharesNetwork(task) ? null : new DnsConfig
     {
-        Nameservers =
-        [
-            .. task.Networks.SelectMany(network => network.Attachment.Split(' '))
-                .Where(field => field.StartsWith(GatewayPrefix, StringComparison.Ordinal))
-                .Select(field => field[GatewayPrefix.Length..]).Take(1),
-        ],
+        Nameservers = [.. task.AttachmentValues("gw").Take(1)],
         Options = ["edns0"],
     };
 

@@ -14,7 +14,8 @@ public readonly record struct DockerProbe(bool Usable, string Reason)
     {
         try
         {
-            using var client = new EngineClient(DockerEndpoint.Parse(endpoint), time) { AnswerTimeout = AnswerTimeout };
+            using var client =
+                new EngineClient(DockerEndpoint.Parse(endpoint), time) { AnswerTimeout = AnswerTimeout };
             var version = await client.NegotiateAsync(ct);
             return new DockerProbe(true, $"a Docker engine is available at {endpoint} with API {version}");
         }

@@ -176,7 +176,7 @@ public sealed class DockerRuntime(
             async (i, token) =>
             {
                 if (listed[i].State != ContainerState.Running)
-                    listed[i] = await InspectAsync(listed[i].ContainerId, token) ?? Gone(listed[i]);
+                    listed[i] = await InspectAsync(listed[i].ContainerId, token) ?? listed[i] with { ContainerId = "" };
             });
         return [.. listed.Where(container => container.ContainerId.Length > 0)];
     }
@@ -187,7 +187,7 @@ public sealed class DockerRuntime(
         {
             All = true, Filters = Filters.Of(("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task}"])),
         };
-        var listed = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        var listed = await client.QueryContainersAsync(query, ct);
         // Oldest first: a copy is newer than its original.
         var found = await Task.WhenAll(listed.Reverse().Select(container => InspectAsync(container.ID, ct)));
         return [.. found.OfType<ContainerObservation>().Where(container => container.TaskId == task)];
@@ -321,7 +321,7 @@ public sealed class DockerRuntime(
 
     private async Task<Engine.SystemInfoResponse> InfoAsync(CancellationToken ct)
     {
-        var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        var info = await client.GetInfoAsync(ct);
         _hostMemory = info.MemTotal;
         _shutdown.NoteLiveRestore(info.LiveRestoreEnabled);
         images?.NoteEngine(info);
@@ -372,11 +372,7 @@ public sealed class DockerRuntime(
     {
         try
         {
-            await client.AskAsync(end, patience, ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            // The container is already gone.
+            await client.RemoveAsync(end, patience, ct);
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {
@@ -395,6 +391,4 @@ public sealed class DockerRuntime(
 
     private async Task<bool> IsOwnedAsync(string containerId, CancellationToken ct) =>
         _owned.Contains(containerId) || await InspectAsync(containerId, ct) is not null;
-
-    private static ContainerObservation Gone(ContainerObservation container) => container with { ContainerId = "" };
 }

@@ -102,7 +102,7 @@ internal sealed partial class EngineAttachments(EngineClient client, ClusterId c
         // A container whose start failed may have only the network's name.
         var keys = networks.SelectMany(network => new[] { network.ID, network.Name }).Distinct().ToArray();
         var attached = new ContainersListParameters { All = all, Filters = Filters.Of(("network", keys)) };
-        return await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(attached, token), ct);
+        return await client.QueryContainersAsync(attached, ct);
     }
 
     [LoggerMessage(LogLevel.Information, "Started container {Name}, which was waiting for its overlay network")]

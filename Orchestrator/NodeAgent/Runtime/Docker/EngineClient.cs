@@ -78,28 +78,55 @@ public sealed class EngineClient(DockerEndpoint endpoint, TimeProvider time) : I
             ct);
 
     /// <summary>Containers of the cluster, whatever their state.</summary>
-    internal Task<IList<Engine.ContainerListResponse>> ListContainersAsync(ClusterId cluster, CancellationToken ct)
-    {
-        var query = new Engine.ContainersListParameters
-        {
-            All = true, Filters = Filters.Of(("label", [Filters.Label(cluster)])),
-        };
-        return AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
-    }
+    internal Task<IList<Engine.ContainerListResponse>> ListContainersAsync(ClusterId cluster, CancellationToken ct) =>
+        QueryContainersAsync(new() { All = true, Filters = Filters.Of(("label", [Filters.Label(cluster)])) }, ct);
 
-    /// <returns>null if there is no such container</returns>
+    internal Task<IList<Engine.ContainerListResponse>> QueryContainersAsync(
+        Engine.ContainersListParameters query, CancellationToken ct) =>
+        AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+
+    internal Task<Engine.SystemInfoResponse> GetInfoAsync(CancellationToken ct) =>
+        AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+
     internal async Task<Engine.ContainerInspectResponse?> FindContainerAsync(string idOrName, CancellationToken ct)
     {
         if (idOrName.Trim('.').Length == 0)
             return null; // an empty or dot segment would change the URL's path
-        var part = Uri.EscapeDataString(idOrName);
+        var segment = Uri.EscapeDataString(idOrName);
+        return await FindAsync((docker, token) => docker.Containers.InspectContainerAsync(segment, token), ct);
+    }
+
+    internal Task<Engine.ImageInspectResponse?> FindImageAsync(string name, CancellationToken ct) =>
+        FindAsync((docker, token) => docker.Images.InspectImageAsync(name, token), ct);
+
+    internal Task<Engine.VolumeResponse?> FindVolumeAsync(string name, CancellationToken ct) =>
+        FindAsync((docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct);
+
+    /// <returns>null if the engine has no such object</returns>
+    internal async Task<T?> FindAsync<T>(Func<IDockerClient, CancellationToken, Task<T>> call, CancellationToken ct)
+        where T : class
+    {
         try
         {
-            return await AskAsync((docker, token) => docker.Containers.InspectContainerAsync(part, token), ct);
+            return await AskAsync(call, ct);
         }
         catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
         {
             return null;
+        }
+    }
+
+    /// <summary>Succeeds if the object was already removed.</summary>
+    internal async Task RemoveAsync(
+        Func<IDockerClient, CancellationToken, Task> call, TimeSpan patience, CancellationToken ct)
+    {
+        try
+        {
+            await AskAsync(call, patience, ct);
+        }
+        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
+        {
+            // Already removed.
         }
     }
 

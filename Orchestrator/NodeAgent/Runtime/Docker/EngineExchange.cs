@@ -82,7 +82,6 @@ internal sealed class EngineExchange : IDisposable
         Array.Find(_head, line => line.StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase))?[(name.Length + 1)..]
             .Trim();
 
-    /// <summary>Reads the body of an error response.</summary>
     public async Task<RuntimeException> ReadErrorResponseAsync(HttpStatusCode status, CancellationToken ct)
     {
         _ = int.TryParse(Header("Content-Length"), CultureInfo.InvariantCulture, out var length);

@@ -71,12 +71,12 @@ internal static class EngineFailures
         DockerContainerNotFoundException => RuntimeFailure.NotFound,
         { StatusCode: HttpStatusCode.ServiceUnavailable or HttpStatusCode.TooManyRequests } =>
             RuntimeFailure.Unavailable,
-        { StatusCode: >= HttpStatusCode.InternalServerError } when Transient.Any(marker => Has(message, marker)) =>
+        { StatusCode: >= HttpStatusCode.InternalServerError }
+            when Transient.Any(marker => message.Contains(marker, StringComparison.OrdinalIgnoreCase)) =>
             RuntimeFailure.Unavailable,
         _ => RuntimeFailure.Rejected,
     };
 
-    /// <summary>The engine's error message.</summary>
     private static string MessageOf(DockerApiException error)
     {
         var text = (ParsedMessage(error.ResponseBody ?? "") ?? error.ResponseBody ?? "").Trim();
@@ -98,6 +98,4 @@ internal static class EngineFailures
             return null;
         }
     }
-
-    private static bool Has(string text, string part) => text.Contains(part, StringComparison.OrdinalIgnoreCase);
 }

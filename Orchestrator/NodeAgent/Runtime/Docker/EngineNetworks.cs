@@ -129,12 +129,8 @@ internal sealed partial class EngineNetworks(EngineClient client, ClusterId clus
     {
         try
         {
-            await client.AskAsync(
+            await client.RemoveAsync(
                 (docker, token) => docker.Networks.DeleteNetworkAsync(network.ID, token), DriverTimeout, ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            // Already removed.
         }
         catch (RuntimeException e) when (e.Status() is not null)
         {

@@ -70,7 +70,7 @@ internal static class EngineSecurity
         var seLinux = profiles?.SeLinux is { Disable: false };
         if (!appArmor && !seLinux)
             return;
-        var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        var info = await client.GetInfoAsync(ct);
         var ignored = string.Join(" and ", Missing(appArmor, "AppArmor").Concat(Missing(seLinux, "SELinux")));
         if (ignored.Length > 0)
             task.Notify($"the {ignored} settings have no effect: the engine on this node does not support them");
@@ -79,19 +79,9 @@ internal static class EngineSecurity
             option => option.StartsWith($"name={module}", StringComparison.OrdinalIgnoreCase)) ? [module] : [];
     }
 
-    private static async Task<bool> IsSafeAsync(EngineClient client, string name, CancellationToken ct)
-    {
-        try
-        {
-            var volume = await client.AskAsync(
-                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct);
-            return volume is { Driver: "local", Options: null or { Count: 0 } };
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            return true;
-        }
-    }
+    /// <summary>A missing volume is safe.</summary>
+    private static async Task<bool> IsSafeAsync(EngineClient client, string name, CancellationToken ct) =>
+        await client.FindVolumeAsync(name, ct) is null or { Driver: "local", Options: null or { Count: 0 } };
 
     private static string NameOf(string variable) => variable.Split('=', 2)[0];
 

@@ -4,6 +4,7 @@ using System.Text.Json;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>
+/// Detects whether a container ended because the engine restarted.
 /// The engine records neither why a container ended nor when the engine started. But it keeps its events in memory
 /// only, so a start or exit before the oldest event happened under an earlier engine process. Without live-restore, no
 /// container survives that process: it stops them, or after a crash its successor does.
@@ -37,7 +38,7 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
         if (ended.StartedAt is not { } started || await FindEngineStartAsync(ended, ct) is not { } engineStart
             || engineStart <= EngineTime.Nanoseconds(started))
             return false;
-        var info = await client.AskAsync((docker, token) => docker.System.GetSystemInfoAsync(token), ct);
+        var info = await client.GetInfoAsync(ct);
         if (!info.LiveRestoreEnabled)
             return true;
         return ended.FinishedAt is { } finished && EngineTime.Nanoseconds(finished) < engineStart
@@ -78,15 +79,8 @@ internal sealed class EngineShutdown(EngineClient client, TimeProvider time)
     /// <summary>An engine creates its default network again at each start that no container has survived.</summary>
     private async Task<long?> FindBridgeCreationAsync(CancellationToken ct)
     {
-        try
-        {
-            var bridge = await client.AskAsync(
-                (docker, token) => docker.Networks.InspectNetworkAsync("bridge", token), ct);
-            return EngineTime.Nanoseconds(bridge.Created.ToUniversalTime());
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            return null;
-        }
+        var bridge = await client.FindAsync(
+            (docker, token) => docker.Networks.InspectNetworkAsync("bridge", token), ct);
+        return bridge is null ? null : EngineTime.Nanoseconds(bridge.Created.ToUniversalTime());
     }
 }

@@ -5,7 +5,6 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 /// <summary>Converts the Docker engine's timestamp formats.</summary>
 internal static class EngineTime
 {
-    private const int NanosecondsPerTick = 100;
     private const string Seconds = "yyyy-MM-ddTHH:mm:ss";
 
     /// <summary>Digits after the point that are kept: a tick is 100 ns.</summary>
@@ -30,7 +29,7 @@ internal static class EngineTime
 
     /// <summary>Nanoseconds since 1970.</summary>
     public static long Nanoseconds(DateTimeOffset moment) =>
-        (moment - DateTimeOffset.UnixEpoch).Ticks * NanosecondsPerTick;
+        (moment - DateTimeOffset.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
 
     /// <summary>Formats Unix time as <c>seconds.nanoseconds</c> for query parameters.</summary>
     public static string Query(long nanoseconds) =>

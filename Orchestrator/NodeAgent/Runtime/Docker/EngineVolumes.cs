@@ -79,7 +79,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
 
     /// <inheritdoc cref="IVolumeRuntime.LocateVolumeAsync"/>
     public async Task<string?> LocateAsync(VolumeReference volume, CancellationToken ct) =>
-        await InspectAsync(volume.EngineName, ct) is { } found && volume.Matches(Read(found))
+        await client.FindVolumeAsync(volume.EngineName, ct) is { } found && volume.Matches(Read(found))
             ? DirectoryOf(found)
             : null;
 
@@ -93,7 +93,7 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
         };
         // The engine responds with an existing volume of that name, but after its restart without the labels.
         var created = await client.AskAsync((docker, token) => docker.Volumes.CreateAsync(request, token), ct);
-        created = await InspectAsync(volume.EngineName, ct) ?? created;
+        created = await client.FindVolumeAsync(volume.EngineName, ct) ?? created;
         return volume.Id.Length > 0 && Read(created).Id == volume.Id
             ? DirectoryOf(created)
             : throw new RuntimeException(
@@ -103,9 +103,9 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     /// <inheritdoc cref="IVolumeRuntime.FindVolumeUserAsync"/>
     public async Task<string?> FindUserAsync(VolumeReference volume, CancellationToken ct)
     {
-        var query = new Engine.ContainersListParameters { Filters = Filters.Of(("volume", [volume.EngineName])) };
-        var users = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
-        return users.Select(user => user.Names?.FirstOrDefault()?.TrimStart('/') ?? user.ID).FirstOrDefault();
+        var users = await client.QueryContainersAsync(
+            new() { Filters = Filters.Of(("volume", [volume.EngineName])) }, ct);
+        return users.Select(NameOf).FirstOrDefault();
     }
 
     /// <inheritdoc cref="IVolumeRuntime.RemoveVolumeAsync"/>
@@ -114,16 +114,11 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     {
         if (!volume.Matches(await FindAsync(volume.EngineName, ct)))
             return;
-        var query = new Engine.ContainersListParameters
-        {
-            All = true, Filters = Filters.Of(("volume", [volume.EngineName])),
-        };
-        var users = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
+        var users = await client.QueryContainersAsync(
+            new() { All = true, Filters = Filters.Of(("volume", [volume.EngineName])) }, ct);
         if (users.FirstOrDefault(user => ObservationReader.Read(user, cluster) is null) is { } foreign)
             throw new RuntimeException(
-                RuntimeFailure.Rejected,
-                $"container {foreign.Names?.FirstOrDefault()?.TrimStart('/') ?? foreign.ID} uses the volume; "
-                + "remove that container first");
+                RuntimeFailure.Rejected, $"container {NameOf(foreign)} uses the volume; remove that container first");
         if (users.Any(user => ObservationReader.Read(user, cluster)!.State == ContainerState.Running))
             throw new RuntimeException(RuntimeFailure.NotYet, "a task that uses the volume is still stopping");
         foreach (var user in users)
@@ -163,20 +158,10 @@ internal sealed class EngineVolumes(EngineClient client, ClusterId cluster)
     }
 
     private async Task<EngineVolume?> FindAsync(string name, CancellationToken ct) =>
-        await InspectAsync(name, ct) is { } found ? Read(found) : null;
+        await client.FindVolumeAsync(name, ct) is { } found ? Read(found) : null;
 
-    private async Task<Engine.VolumeResponse?> InspectAsync(string name, CancellationToken ct)
-    {
-        try
-        {
-            return await client.AskAsync(
-                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(name), token), ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            return null;
-        }
-    }
+    private static string NameOf(Engine.ContainerListResponse container) =>
+        container.Names?.FirstOrDefault()?.TrimStart('/') ?? container.ID;
 
     private static EngineVolume Read(Engine.VolumeResponse volume)
     {

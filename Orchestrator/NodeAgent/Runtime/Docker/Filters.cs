@@ -18,7 +18,6 @@ internal static class Filters
         return map;
     }
 
-    /// <summary>Encodes the filters as a query parameter value.</summary>
     public static string Write(params ReadOnlySpan<(string Key, string[] Values)> filters) => Uri.EscapeDataString(
         JsonSerializer.Serialize(Of(filters), EngineJson.Default.DictionaryStringIDictionaryStringBoolean));
 }

@@ -20,18 +20,7 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
     /// <summary>An engine may write a whole archive to its own disk before it sends the first byte.</summary>
     private static readonly TimeSpan SaveStartTimeout = TimeSpan.FromMinutes(10);
 
-    /// <returns>null if there is no such image</returns>
-    public async Task<ImageInspectResponse?> FindAsync(string name, CancellationToken ct)
-    {
-        try
-        {
-            return await client.AskAsync((docker, token) => docker.Images.InspectImageAsync(name, token), ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public Task<ImageInspectResponse?> FindAsync(string name, CancellationToken ct) => client.FindImageAsync(name, ct);
 
     public Task<IList<ImagesListResponse>> ListAsync(CancellationToken ct) =>
         client.AskAsync((docker, token) => docker.Images.ListImagesAsync(new(), token), DiskTimeout, ct);
@@ -56,19 +45,8 @@ internal sealed class ImageCalls(EngineClient client, TimeProvider time)
     }
 
     /// <summary>Removes a name, and the image with its last name. Untagged parents, the build cache, stay.</summary>
-    public async Task RemoveAsync(string name, CancellationToken ct)
-    {
-        try
-        {
-            await client.AskAsync(
-                (docker, token) => docker.Images.DeleteImageAsync(name, new() { NoPrune = true }, token),
-                DiskTimeout, ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            // Already removed.
-        }
-    }
+    public Task RemoveAsync(string name, CancellationToken ct) => client.RemoveAsync(
+        (docker, token) => docker.Images.DeleteImageAsync(name, new() { NoPrune = true }, token), DiskTimeout, ct);
 
     /// <exception cref="IOException">the engine stalled</exception>
     public async Task SaveAsync(string name, Stream target, CancellationToken ct)

@@ -49,8 +49,7 @@ internal sealed partial class ImageLedger(string path, ILogger log)
             _entries = [.. next];
             try
             {
-                DurableFile.Replace(
-                    path, JsonSerializer.SerializeToUtf8Bytes(next, LedgerJson.Default.LedgerEntryArray));
+                DurableFile.Replace(path, JsonSerializer.SerializeToUtf8Bytes(next, LedgerJson.Default.Entries));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -67,7 +66,7 @@ internal sealed partial class ImageLedger(string path, ILogger log)
         try
         {
             var entries = File.Exists(path)
-                ? JsonSerializer.Deserialize(File.ReadAllBytes(path), LedgerJson.Default.LedgerEntryArray)
+                ? JsonSerializer.Deserialize(File.ReadAllBytes(path), LedgerJson.Default.Entries)
                 : null;
             return [.. (entries ?? []).OfType<LedgerEntry>()];
         }
@@ -86,5 +85,5 @@ internal sealed partial class ImageLedger(string path, ILogger log)
 }
 
 [JsonSourceGenerationOptions(RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
-[JsonSerializable(typeof(LedgerEntry[]))]
+[JsonSerializable(typeof(LedgerEntry[]), TypeInfoPropertyName = "Entries")]
 internal sealed partial class LedgerJson : JsonSerializerContext;

@@ -17,7 +17,6 @@ internal sealed class ImagePuller(EngineClient client, TimeProvider time)
     /// <summary>Consecutive <see cref="IdleTimeout"/> periods after which the pull counts as stalled.</summary>
     private const int MaxIdlePeriods = 15;
 
-    /// <param name="onProgress">called whenever the pull makes progress</param>
     /// <returns>the registry's error; empty on success</returns>
     /// <exception cref="RuntimeException">Unavailable: the engine does not respond, or the pull has stalled</exception>
     public async Task<string> PullAsync(string image, string registryAuth, Action onProgress, CancellationToken ct)

@@ -7,7 +7,6 @@ namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <inheritdoc cref="IImageStore"/>
 /// <remarks>A pushed image came from a client, not from a registry. A peer copy replaces a failed pull.</remarks>
-/// <param name="ledgerPath">the file that records the images</param>
 public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvider time, ILogger log) : IImageStore
 {
     /// <summary>Finding shared layers takes one call for each image, so only the newest are examined.</summary>
@@ -86,9 +85,19 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         if (header.Config.Digest != pushed.Digest)
             throw Rejected($"the data that was sent is not the image {image}");
         using var repositoryLock = await _repositories.EnterAsync(RepositoryOf(name), ct);
-        var (isStored, blobs) = await StorePushedAsync(header, transfer, image, pushed, name, hasRoom, ct);
-        if (!isStored)
-            return false;
+        List<LayerBlob>? blobs;
+        if (await FindContentAsync(pushed, ct) is { } same)
+        {
+            blobs = _records.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
+            await _engine.TagAsync(same.ID, name, ct);
+        }
+        else
+        {
+            var verifying = header with { VerifiesLayers = PrivateImages.OwnerOf(image) is not null };
+            (var isLoaded, blobs) = await LoadAsync(verifying, transfer, name, hasRoom, ct);
+            if (!isLoaded)
+                return false;
+        }
         try
         {
             var stored = await _engine.FindAsync(name, ct) ?? throw Rejected("the engine did not store the image");
@@ -269,21 +278,6 @@ public sealed class ImageStore(EngineClient client, string ledgerPath, TimeProvi
         && await _engine.FindAsync(tag, ct) is { } found && found.ID == copy.Id
             ? found
             : null;
-
-    /// <summary>Tags an existing image with the same content, or else loads the transfer.</summary>
-    private async Task<(bool IsLoaded, List<LayerBlob>? Blobs)> StorePushedAsync(
-        ImageTransfer header, Stream transfer, string image, ImageName pushed, string name, Func<long, bool> hasRoom,
-        CancellationToken ct)
-    {
-        if (await FindContentAsync(pushed, ct) is not { } same)
-        {
-            header = header with { VerifiesLayers = PrivateImages.OwnerOf(image) is not null };
-            return await LoadAsync(header, transfer, name, hasRoom, ct);
-        }
-        var blobs = _records.Entries.Find(entry => entry.Id == same.ID && entry.Blobs is not null)?.Blobs?.ToList();
-        await _engine.TagAsync(same.ID, name, ct);
-        return (true, blobs);
-    }
 
     private async Task<bool> ImportFromPeerAsync(
         ImageStreamRequest request, Stream transfer, Func<long, bool> hasRoom, CancellationToken ct)

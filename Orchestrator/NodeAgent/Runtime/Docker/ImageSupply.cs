@@ -139,23 +139,12 @@ internal sealed class ImageSupply(EngineClient client, TimeProvider time, ImageS
         }
     }
 
-    private async Task<bool> HasAsync(string image, CancellationToken ct)
-    {
-        try
-        {
-            await client.AskAsync((docker, token) => docker.Images.InspectImageAsync(image, token), ct);
-            return true;
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            return false;
-        }
-    }
+    private async Task<bool> HasAsync(string image, CancellationToken ct) =>
+        await client.FindImageAsync(image, ct) is not null;
 
     private static RuntimeException Missing(RuntimeTask task, string why) => new(
         RuntimeFailure.Rejected, $"No such image: {task.Container.Image}: it is not on this node, and {why}");
 
-    /// <param name="Began">timestamp of the start of the pull</param>
-    /// <param name="Refusal">the pull error; empty on success</param>
+    /// <param name="Refusal">empty on success</param>
     private sealed record PullOutcome(long Began, string Refusal);
 }

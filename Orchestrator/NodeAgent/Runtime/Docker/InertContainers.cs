@@ -33,28 +33,11 @@ internal sealed class InertContainers(EngineClient client)
         return created.ID;
     }
 
-    public Task<IList<ContainerListResponse>> ListAsync(string purpose, CancellationToken ct)
-    {
-        var label = new Dictionary<string, bool> { [$"{LabelNames.Inert}={purpose}"] = true };
-        var query = new ContainersListParameters
-        {
-            All = true, Filters = new Dictionary<string, IDictionary<string, bool>> { ["label"] = label },
-        };
-        return client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(query, token), ct);
-    }
+    public Task<IList<ContainerListResponse>> ListAsync(string purpose, CancellationToken ct) =>
+        client.QueryContainersAsync(
+            new() { All = true, Filters = Filters.Of(("label", [$"{LabelNames.Inert}={purpose}"])) }, ct);
 
-    public async Task RemoveAsync(string nameOrId, CancellationToken ct)
-    {
-        try
-        {
-            await client.AskAsync(
-                (docker, token) => docker.Containers.RemoveContainerAsync(
-                    nameOrId, new() { RemoveVolumes = true }, token),
-                DiskTimeout, ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            // Already removed.
-        }
-    }
+    public Task RemoveAsync(string nameOrId, CancellationToken ct) => client.RemoveAsync(
+        (docker, token) => docker.Containers.RemoveContainerAsync(nameOrId, new() { RemoveVolumes = true }, token),
+        DiskTimeout, ct);
 }

@@ -28,7 +28,9 @@ internal sealed class LineAssembler(TaskId task)
                 yield return Line(piece, part);
                 continue;
             }
-            Buffer(piece, part);
+            if (_partial.WrittenCount == 0)
+                _first = piece;
+            _partial.Write(part.Span);
             if (endsLine || _partial.WrittenCount == MaxLineBytes)
                 yield return TakePartial();
         }
@@ -36,13 +38,6 @@ internal sealed class LineAssembler(TaskId task)
 
     /// <summary>Returns the unterminated last line, if any, at the end of the log.</summary>
     public IEnumerable<LogLine> Finish() => _partial.WrittenCount > 0 ? [TakePartial()] : [];
-
-    private void Buffer(LogPiece piece, ReadOnlyMemory<byte> part)
-    {
-        if (_partial.WrittenCount == 0)
-            _first = piece;
-        _partial.Write(part.Span);
-    }
 
     private LogLine TakePartial()
     {

@@ -41,8 +41,8 @@ internal sealed class NetworkJoins(EngineClient client)
     public async Task CompleteAsync(ContainerInspectResponse container, CancellationToken ct)
     {
         if (container.State?.Status == "created"
-            && ContainerLabels.Find(container.Config?.Labels, LabelNames.Joins) is { } joins)
-            await JoinAsync(container.ID, Read(joins), ct);
+            && ContainerLabels.Find(container.Config?.Labels, LabelNames.Joins) is { } label)
+            await JoinAsync(container.ID, Read(label), ct);
     }
 
     public static string Write(Dictionary<string, EndpointSettings> joins) =>

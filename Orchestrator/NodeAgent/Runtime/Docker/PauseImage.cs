@@ -23,7 +23,7 @@ internal sealed class PauseImage(EngineClient client)
     public async Task<bool> RequireAsync(CancellationToken ct)
     {
         using var loadLock = await _loads.EnterAsync(Name, ct);
-        if (await ExistsAsync(ct))
+        if (await client.FindImageAsync(Name, ct) is not null)
             return false;
         var error = "";
         var output = new Listener<JSONMessage>(message => error = message.Error?.Message ?? error);
@@ -64,18 +64,5 @@ internal sealed class PauseImage(EngineClient client)
                 });
             }
         return archive.ToArray();
-    }
-
-    private async Task<bool> ExistsAsync(CancellationToken ct)
-    {
-        try
-        {
-            await client.AskAsync((docker, token) => docker.Images.InspectImageAsync(Name, token), ct);
-            return true;
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            return false;
-        }
     }
 }

@@ -3,8 +3,7 @@ using Orchestrator.Core.Images;
 
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
-/// <summary>Pending requests for image copies from other nodes. The leader reads them from the node's description.
-/// </summary>
+/// <summary>Pending requests for image copies from other nodes, which the node reports to the leader.</summary>
 internal sealed class PeerRequests
 {
     private readonly ConcurrentDictionary<TaskCompletionSource<string>, (PeerImage Image, string Tag)> _waiting = new();

@@ -12,7 +12,8 @@ internal sealed class SavedImages(ImageCalls engine, string directory)
 
     /// <summary>Saves archives of these images, as far as disk space allows, and deletes all others.</summary>
     /// <exception cref="RuntimeException">an archive cannot be written</exception>
-    public async Task KeepAsync(IEnumerable<LedgerEntry> wanted, Func<string, long, bool> hasRoom, CancellationToken ct)
+    public async Task KeepAsync(
+        IEnumerable<LedgerEntry> wanted, Func<string, long, bool> hasRoom, CancellationToken ct)
     {
         using var directoryLock = await _gate.EnterAsync(directory, ct);
         var byPath = wanted.DistinctBy(PathOf).ToDictionary(PathOf);

@@ -13,9 +13,7 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
         var found = new List<SharedContainer>();
         foreach (var (task, dependency) in sources)
         {
-            var container = await FindAsync(task, ct)
-                ?? throw new RuntimeException(RuntimeFailure.NotYet,
-                    $"waiting for {dependency.Service} to run on this node: this task shares its {dependency.What}");
+            var container = await FindAsync(task, ct) ?? throw RuntimeException.WaitingFor(dependency);
             found.Add(new SharedContainer(dependency, container.ID, container.Mounts ?? []));
         }
         return found;
@@ -25,8 +23,7 @@ internal sealed class SharedContainers(EngineClient client, ClusterId cluster)
     {
         var filters = Filters.Of(
             ("label", [Filters.Label(cluster), $"{LabelNames.TaskId}={task.Value}"]), ("status", ["running"]));
-        var running = await client.AskAsync(
-            (docker, token) => docker.Containers.ListContainersAsync(new() { Filters = filters }, token), ct);
+        var running = await client.QueryContainersAsync(new() { Filters = filters }, ct);
         return running.FirstOrDefault(
             summary => ObservationReader.Read(summary, cluster) is { Member: "" } main && main.TaskId == task);
     }

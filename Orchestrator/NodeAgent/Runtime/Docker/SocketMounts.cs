@@ -25,7 +25,7 @@ public sealed partial class SocketMounts(EngineClient client, TaskSockets socket
         IList<ContainerListResponse> running;
         try
         {
-            running = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(new(), token), ct);
+            running = await client.QueryContainersAsync(new(), ct);
             sockets.CopyPermissions();
         }
         catch (RuntimeException)

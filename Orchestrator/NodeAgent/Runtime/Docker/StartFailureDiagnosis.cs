@@ -44,7 +44,7 @@ internal sealed class StartFailureDiagnosis(EngineClient client, EngineNetworks 
         var wanted = ObservationReader.Ports(container.HostConfig?.PortBindings);
         if (wanted.IsEmpty)
             return;
-        var running = await client.AskAsync((docker, token) => docker.Containers.ListContainersAsync(new(), token), ct);
+        var running = await client.QueryContainersAsync(new(), ct);
         foreach (var port in wanted)
         {
             var holder = running.FirstOrDefault(other => ObservationReader.Ports(other.Ports ?? [])

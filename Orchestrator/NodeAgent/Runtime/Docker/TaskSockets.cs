@@ -5,7 +5,6 @@ using Orchestrator.Core.Primitives.Linux;
 namespace Orchestrator.NodeAgent.Runtime.Docker;
 
 /// <summary>The daemon's sockets that tasks get when they mount the engine's.</summary>
-/// <param name="Own">the daemon's API socket</param>
 /// <param name="Engine">the engine's socket</param>
 public sealed record TaskSockets(string Own, string Engine)
 {
@@ -65,12 +64,12 @@ public sealed record TaskSockets(string Own, string Engine)
                 File.SetUnixFileMode(path, File.GetUnixFileMode(Engine));
     }
 
-    private static string Normalize(string path) => ("/" + string.Join(
-            '/', path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part != ".")) + "/") switch
+    private static string Normalize(string path)
     {
-        var full when full.StartsWith("/var/run/", StringComparison.Ordinal) => full["/var".Length..].TrimEnd('/'),
-        var full => full.TrimEnd('/'),
-    };
+        var parts = path.Split('/', StringSplitOptions.RemoveEmptyEntries).Where(part => part != ".");
+        var full = $"/{string.Join('/', parts)}/";
+        return (full.StartsWith("/var/run/", StringComparison.Ordinal) ? full["/var".Length..] : full).TrimEnd('/');
+    }
 
     /// <summary>Whether a mount of this path contains a socket with full access.</summary>
     private bool Exposes(string source) => Served(source) is { } socket

@@ -64,8 +64,7 @@ internal sealed class VolumeSetup(EngineClient client)
     private static bool NeedsGroup(RuntimeTask task, Mount mount) =>
         task.Privileges.FsGroup is not null && !mount.ReadOnly;
 
-    /// <summary>Even a read-only mount gives an empty volume the image's owner, undoing an earlier container's group.
-    /// </summary>
+    /// <summary>Even a read-only mount gives an empty volume the image's owner, and so resets its group.</summary>
     private static bool MustKeepGroup(RuntimeTask task, Mount mount, string directory)
     {
         var hasGroup = false;
@@ -99,22 +98,16 @@ internal sealed class VolumeSetup(EngineClient client)
 
     private async Task<Engine.VolumeResponse> FindOrCreateAsync(Mount mount, CancellationToken ct)
     {
-        try
+        if (await client.FindVolumeAsync(mount.Source, ct) is { } existing)
+            return existing;
+        var request = new Engine.VolumesCreateParameters
         {
-            return await client.AskAsync(
-                (docker, token) => docker.Volumes.InspectAsync(Uri.EscapeDataString(mount.Source), token), ct);
-        }
-        catch (RuntimeException e) when (e.Status() == HttpStatusCode.NotFound)
-        {
-            var request = new Engine.VolumesCreateParameters
-            {
-                Name = mount.Source,
-                Driver = mount.Volume?.Driver?.Name ?? "",
-                DriverOpts = mount.Volume?.Driver?.Options ?? StringMap.Empty,
-                Labels = mount.Volume?.Labels ?? StringMap.Empty,
-            };
-            return await client.AskAsync(
-                (docker, token) => docker.Volumes.CreateAsync(request, token), CreationTimeout, ct);
-        }
+            Name = mount.Source,
+            Driver = mount.Volume?.Driver?.Name ?? "",
+            DriverOpts = mount.Volume?.Driver?.Options ?? StringMap.Empty,
+            Labels = mount.Volume?.Labels ?? StringMap.Empty,
+        };
+        return await client.AskAsync(
+            (docker, token) => docker.Volumes.CreateAsync(request, token), CreationTimeout, ct);
     }
 }

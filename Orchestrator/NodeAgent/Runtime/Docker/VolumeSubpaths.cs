@@ -19,7 +19,6 @@ internal sealed class VolumeSubpaths(string root)
     /// <summary>Outside the daemon's runtime directory, which systemd and the package delete recursively.</summary>
     public static VolumeSubpaths Of(ClusterId cluster) => new($"/run/swarmnet-subpaths/{cluster}");
 
-    /// <summary>The containers that have subpaths.</summary>
     public IEnumerable<string> ContainerIds =>
         Directory.Exists(root) ? [.. Directory.EnumerateFiles(root).Select(path => Path.GetFileName(path))] : [];
 
@@ -41,9 +40,9 @@ internal sealed class VolumeSubpaths(string root)
         var pins = isEmulated ? PinsOf(task.Name) : "";
         try
         {
-            Guard("prepare the subpaths", () => CreatePlaceholders(pins, accessible.Length));
+            Guard(() => CreatePlaceholders(pins, accessible.Length));
             var id = await create();
-            Guard("prepare the subpaths", () => Record(id, pins, accessible));
+            Guard(() => Record(id, pins, accessible));
             return id;
         }
         catch
@@ -101,7 +100,8 @@ internal sealed class VolumeSubpaths(string root)
             return;
         RemovePins(pins);
         Directory.CreateDirectory(pins, TraverseOnly);
-        Check(LibC.mount("swarmnet", pins, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, "mode=700,size=64k"));
+        if (LibC.mount("swarmnet", pins, "tmpfs", LibC.MS_NOSUID | LibC.MS_NODEV, "mode=700,size=64k") != 0)
+            throw new IOException(Errno.Message);
         for (var index = 0; index < count; index++)
             Directory.CreateDirectory($"{pins}/{index}");
     }
@@ -119,7 +119,7 @@ internal sealed class VolumeSubpaths(string root)
 
     private static void Pin(VolumeEntry entry, string pin)
     {
-        Unmount(pin);
+        TaskFolder.Unmount(pin);
         if (Directory.Exists(pin))
             Directory.Delete(pin);
         File.Delete(pin);
@@ -130,7 +130,7 @@ internal sealed class VolumeSubpaths(string root)
         if (LibC.mount(entry.HandlePath, pin, null, LibC.MS_BIND, null) == 0)
             return;
         var failure = new IOException(Errno.Message);
-        Unmount(Path.GetDirectoryName(pin)!); // nothing may start with the empty mount point
+        TaskFolder.Unmount(Path.GetDirectoryName(pin)!); // nothing may start with the empty mount point
         throw failure;
     }
 
@@ -138,7 +138,7 @@ internal sealed class VolumeSubpaths(string root)
     {
         if (pins.Length == 0)
             return;
-        Unmount(pins);
+        TaskFolder.Unmount(pins);
         try
         {
             Directory.Delete(pins);
@@ -149,21 +149,7 @@ internal sealed class VolumeSubpaths(string root)
         }
     }
 
-    private static void Unmount(string path)
-    {
-        while (LibC.umount2(path, LibC.MNT_DETACH | LibC.UMOUNT_NOFOLLOW) == 0)
-        {
-            // An interrupted attempt may have left a second mount.
-        }
-    }
-
-    private static void Check(int result)
-    {
-        if (result != 0)
-            throw new IOException(Errno.Message);
-    }
-
-    private static void Guard(string action, Action work)
+    private static void Guard(Action work)
     {
         try
         {
@@ -171,7 +157,8 @@ internal sealed class VolumeSubpaths(string root)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new RuntimeException(RuntimeFailure.Rejected, $"cannot {action} of the volumes: {e.Message}", e);
+            throw new RuntimeException(
+                RuntimeFailure.Rejected, $"cannot prepare the subpaths of the volumes: {e.Message}", e);
         }
     }
 }

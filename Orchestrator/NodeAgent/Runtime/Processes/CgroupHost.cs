@@ -60,14 +60,12 @@ internal sealed class CgroupHost
         return all;
     }
 
-    private static ImmutableArray<string> V1Bases(string mount)
-    {
-        var bases = ImmutableArray.CreateBuilder<string>();
-        foreach (var controller in RequiredControllers)
-            if (File.Exists($"{mount}/{controller}/tasks") && TryCreate($"{mount}/{controller}/{Parent}"))
-                bases.Add($"{controller}:{mount}/{controller}/{Parent}");
-        return bases.ToImmutable();
-    }
+    private static ImmutableArray<string> V1Bases(string mount) =>
+    [
+        .. RequiredControllers
+            .Where(name => File.Exists($"{mount}/{name}/tasks") && TryCreate($"{mount}/{name}/{Parent}"))
+            .Select(name => $"{name}:{mount}/{name}/{Parent}"),
+    ];
 
     private static string[] Controllers(string file) =>
         ProcFiles.TryRead(file).Split((char[])[' ', '\n'], StringSplitOptions.RemoveEmptyEntries);

@@ -103,9 +103,7 @@ internal sealed class ChangeFeed(string root, TimeProvider time)
             bool due;
             lock (_lock)
             {
-                changed = [.. _changed];
-                if (_all)
-                    changed = [null];
+                changed = _all ? [null] : [.. _changed];
                 due = _sweep;
                 _changed.Clear();
                 _all = _sweep = false;

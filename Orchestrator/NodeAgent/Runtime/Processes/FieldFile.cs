@@ -29,24 +29,12 @@ internal sealed class FieldFile
             _fields.Add(new(name, value.ToString()));
     }
 
-    internal string Text(string name)
-    {
-        foreach (var field in _fields)
-            if (field.Key == name)
-                return field.Value;
-        return "";
-    }
+    internal string Text(string name) => _fields.Find(entry => entry.Key == name).Value ?? "";
 
     internal long Number(string name) => long.TryParse(Text(name), out var number) ? number : 0;
 
-    internal ImmutableArray<string> All(string name)
-    {
-        var values = ImmutableArray.CreateBuilder<string>();
-        foreach (var field in _fields)
-            if (field.Key == name)
-                values.Add(field.Value);
-        return values.ToImmutable();
-    }
+    internal ImmutableArray<string> All(string name) =>
+        [.. _fields.Where(entry => entry.Key == name).Select(entry => entry.Value)];
 
     /// <summary>Writes atomically, readable by the owner only: the environment may hold secrets.</summary>
     internal void Save(string path) => DurableFile.Replace(path, ToBytes());
@@ -62,17 +50,14 @@ internal sealed class FieldFile
     /// <returns>null when there is no such file</returns>
     internal static FieldFile? Load(string path)
     {
-        string text;
         try
         {
-            text = File.ReadAllText(path);
+            return Parse(File.ReadAllText(path));
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
             return null;
         }
-
-        return Parse(text);
     }
 
     internal static FieldFile Parse(string text)

@@ -94,7 +94,7 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
             }
             catch (OperationCanceledException)
             {
-                // Expected after End().
+                // Expected after stopping.
             }
 
             _lifetime.Dispose();
@@ -102,7 +102,6 @@ internal sealed class HealthMonitor(ChangeFeed feed, TimeProvider time) : IAsync
     }
 }
 
-/// <summary>Runs one task's health check.</summary>
 /// <param name="onOutput">gets the last line of each failed check</param>
 internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, Action<string> onOutput)
 {
@@ -111,7 +110,6 @@ internal sealed class HealthProbe(ProcessPlan plan, int pid, TimeProvider time, 
 
     private readonly TaskCommand _command = new(plan, pid);
 
-    /// <summary>Runs until cancelled.</summary>
     internal async Task RunAsync(DateTimeOffset startedAt, Action<ContainerHealth> report, CancellationToken ct)
     {
         var health = plan.Health;

@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Describes this host's platform and resources.</summary>
 internal static class HostInventory
 {
     private const long NanosecondsPerCore = 1_000_000_000;

@@ -22,7 +22,7 @@ internal static class HostPorts
             if (others.Contains(chosen.Published) || !PortUse.IsFree(chosen))
                 throw new RuntimeException(
                     RuntimeFailure.Rejected,
-                    $"port {chosen.Published}/{Name(port.Protocol)} is already in use on this host");
+                    $"port {chosen.Published}/{PortNames.Name(port.Protocol)} is already in use on this host");
             ports.Add(chosen);
         }
 
@@ -54,13 +54,6 @@ internal static class HostPorts
         }
 
         throw new RuntimeException(RuntimeFailure.Rejected,
-            $"there is no free {Name(port.Protocol)} port on this host");
+            $"there is no free {PortNames.Name(port.Protocol)} port on this host");
     }
-
-    private static string Name(PortProtocol protocol) => protocol switch
-    {
-        PortProtocol.Tcp => "tcp",
-        PortProtocol.Udp => "udp",
-        PortProtocol.Sctp => "sctp",
-    };
 }

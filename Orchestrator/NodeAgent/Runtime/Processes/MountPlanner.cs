@@ -131,10 +131,7 @@ internal sealed class MountPlanner(ProcessVolumes volumes, ProcessObserver state
     private IEnumerable<MountPlan> MountsOf(SharedSource source) =>
         states.Plan(source.TaskId.Value)?.Space.Mounts
             .Select(mount => mount with { ReadOnly = mount.ReadOnly || source.Dependency.ReadOnly })
-        ?? throw new RuntimeException(
-            RuntimeFailure.NotYet,
-            $"waiting for {source.Dependency.Service} to run on this node: this task shares its "
-            + source.Dependency.What);
+        ?? throw RuntimeException.WaitingFor(source.Dependency);
 
     private static string NeedsDocker(string feature) =>
         $"the process runtime does not support {feature}; start Docker on this node for containers";

@@ -13,7 +13,6 @@ internal readonly record struct ProcEntry(int Pid, int Parent, int Session, char
     internal bool Catches(int signal) => (CaughtSignals & (1UL << (signal - 1))) != 0;
 }
 
-/// <summary>Reads /proc.</summary>
 internal static class ProcFiles
 {
     internal static string BootId() => File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();

@@ -123,8 +123,7 @@ internal sealed class ProcessExec(ProcessPlan task, RunRecord run, TaskChannel c
     private void ReceiveOutput(CommandStreams streams, Task exit, CancellationToken ct)
     {
         using var client = new ChannelStream(channel, _ => { }, ct);
-        PollFd[] outputs =
-            [.. streams.Outputs.Select(fd => new PollFd { Fd = fd, Events = Posix.POLLIN })];
+        PollFd[] outputs = [.. streams.Outputs.Select(fd => new PollFd { Fd = fd, Events = Posix.POLLIN })];
         var buffer = new byte[TaskFrame.MaxPayloadBytes];
         long? exitedAt = null;
         long bytesAfterExit = 0;

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>The format of one line of a log file.</summary>
+/// <summary>One line of a log file, in the CRI format that <see cref="TaskLogWriter"/> writes.</summary>
 internal static class ProcessLogLine
 {
     internal static ReadOnlySpan<byte> Label(LogStream stream) => stream switch

@@ -62,13 +62,13 @@ internal sealed class ProcessLogReader(TaskDirectory directory, Func<bool> hasEn
         };
 }
 
-/// <summary>Long lines are stored in pieces. All pieces share the first one's filter result and timestamp.</summary>
-/// <param name="isWanted">called for the first piece of each line</param>
+/// <summary>Long lines are stored in parts. All parts share the first one's filter result and timestamp.</summary>
+/// <param name="isWanted">called for the first part of each line</param>
 internal sealed class LogPieces(Func<LogLine, bool> isWanted)
 {
     private readonly LineBegin?[] _open = new LineBegin?[(int)LogStream.System + 1];
 
-    /// <returns>null if the piece's line is filtered out</returns>
+    /// <returns>null if the part's line is filtered out</returns>
     internal LogLine? Take(LogLine piece)
     {
         ref var open = ref _open[(int)piece.Stream];

@@ -17,7 +17,8 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         var spec = task.Container;
         Unsupported.Check(spec, ns);
         Unsupported.Check(task.Privileges, spec.Profiles);
-        CheckLimits(task.Limits);
+        if (task.Limits.MemoryBytes is > 0 and < MinMemory)
+            Unsupported.Reject("the memory limit of a task must be at least 6 MiB");
         var account = Account(spec);
         var env = Environment(task, account, ports);
         var directory = Directory(spec, ns);
@@ -177,22 +178,14 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
 
     private static string Bound(long value) => value < 0 ? "unlimited" : value.ToString();
 
-    private static string Tool(string name, string feature)
-    {
-        var tool = ProgramPath.Find(name, ProgramPath.Default, "/");
-        if (tool is null)
-            Unsupported.Reject(
-                $"the process runtime needs {name} (package util-linux) on this host to give a task {feature}");
-        return tool!;
-    }
+    private static string Tool(string name, string feature) =>
+        ProgramPath.Find(name, ProgramPath.Default, "/") ?? throw new RuntimeException(
+            RuntimeFailure.Rejected,
+            $"the process runtime needs {name} (package util-linux) on this host to give a task {feature}");
 
-    private static int StopSignal(string name)
-    {
-        var signal = SignalNames.Parse(name.Length == 0 ? "SIGTERM" : name);
-        if (signal is null)
-            Unsupported.Reject($"unknown signal {name}");
-        return signal!.Value;
-    }
+    private static int StopSignal(string name) =>
+        SignalNames.Parse(name.Length == 0 ? "SIGTERM" : name)
+        ?? throw new RuntimeException(RuntimeFailure.Rejected, $"unknown signal {name}");
 
     private static ImmutableArray<string> HealthTest(HealthCheck? health, SandboxPlan ns)
     {
@@ -204,11 +197,5 @@ internal sealed class ProcessPlanner(ProcessRuntimeOptions options, CgroupHost c
         if (!ns.IsHost)
             Tool(NamespaceEntry.Program, "a health check in its namespaces");
         return test;
-    }
-
-    private static void CheckLimits(ResourceLimits limits)
-    {
-        if (limits.MemoryBytes is > 0 and < MinMemory)
-            Unsupported.Reject("the memory limit of a task must be at least 6 MiB");
     }
 }

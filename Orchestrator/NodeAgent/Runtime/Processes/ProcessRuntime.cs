@@ -195,7 +195,8 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     }
 
     /// <summary>This runtime has no network objects, only per-task namespaces.</summary>
-    public Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) => Task.CompletedTask;
+    public Task KeepNetworksAsync(ImmutableArray<RuntimeNetwork> networks, CancellationToken ct) =>
+        Task.CompletedTask;
 
     public Task<NetworkId?> FindNetworkAsync(string engineId, CancellationToken ct) =>
         Task.FromResult<NetworkId?>(null);
@@ -242,7 +243,9 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     /// <summary>Plans the process, creates its directory and volumes, and saves the plan last.</summary>
     private void CreateTask(RuntimeTask task, RuntimeTask original)
     {
-        Warn(task.Limits);
+        var unenforced = string.Join(", ", _cgroups.Value.Unenforced(task.Limits));
+        if (unenforced.Length > 0 && Interlocked.Exchange(ref _warned, 1) == 0)
+            Unenforced(unenforced);
         var ports = new PodProcesses(_states).PortsOf(task) ?? HostPorts.Assign(task.HostPorts, PortsInUse());
         var ns = _namespaces.Plan(task) with { Mounts = _mounts.Plan(task) };
         var planner = new ProcessPlanner(_options, _cgroups.Value, new HostAccounts());
@@ -296,13 +299,6 @@ public sealed partial class ProcessRuntime : IContainerRuntime, IVolumeRuntime
     private List<PortConfig> PortsInUse() =>
         [.. _states.All().Where(plan => _states.Observe(plan).State != ContainerState.Exited)
             .SelectMany(plan => plan.Ports)];
-
-    private void Warn(ResourceLimits limits)
-    {
-        var unenforced = string.Join(", ", _cgroups.Value.Unenforced(limits));
-        if (unenforced.Length > 0 && Interlocked.Exchange(ref _warned, 1) == 0)
-            Unenforced(unenforced);
-    }
 
     [LoggerMessage(LogLevel.Information, "Started task {TaskId} as process {Pid}")]
     private partial void Started(string taskId, int pid);

@@ -1,7 +1,6 @@
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <param name="DataDir">the daemon's data directory; tasks are kept under <c>processes/</c></param>
-/// <param name="ClusterId">the runtime manages only tasks of this cluster</param>
 /// <param name="SelfPath">this binary, used as each task's supervisor and as the image <c>swarmnet</c></param>
 public sealed record ProcessRuntimeOptions(string DataDir, ClusterId ClusterId, string SelfPath)
 {

@@ -24,8 +24,7 @@ internal static class ProgramPath
     /// <summary>Strips digest and tag: <c>registry:5000/a/b:tag</c> becomes <c>registry:5000/a/b</c>.</summary>
     internal static string FromImage(string image)
     {
-        var digest = image.IndexOf('@', StringComparison.Ordinal);
-        var name = digest < 0 ? image : image[..digest];
+        var name = image.Split('@', 2)[0];
         var tag = name.LastIndexOf(':');
         return tag > name.LastIndexOf('/') ? name[..tag] : name;
     }

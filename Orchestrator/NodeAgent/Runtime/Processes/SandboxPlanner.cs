@@ -5,8 +5,6 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <summary>Chooses the network namespace of a process task.</summary>
 internal sealed class SandboxPlanner(ProcessObserver states)
 {
-    private const string AddressPrefix = "addr@";
-
     /// <exception cref="RuntimeException">
     /// Rejected: unsupported on this host; NotYet: the task that owns the shared network does not exist yet
     /// </exception>
@@ -39,10 +37,7 @@ internal sealed class SandboxPlanner(ProcessObserver states)
 
     private SandboxPlan SharedWith(SharedSource shared)
     {
-        var owner = states.Plan(shared.TaskId.Value) ?? throw new RuntimeException(
-            RuntimeFailure.NotYet,
-            $"waiting for {shared.Dependency.Service} to run on this node: this task "
-            + $"shares its {shared.Dependency.What}");
+        var owner = states.Plan(shared.TaskId.Value) ?? throw RuntimeException.WaitingFor(shared.Dependency);
         return owner.Space.Kind switch
         {
             SandboxKind.Host => SandboxPlan.OfHost,
@@ -59,13 +54,11 @@ internal sealed class SandboxPlanner(ProcessObserver states)
                 $"network {foreign.Name} uses the Docker driver {foreign.ForeignDriver}, but this node runs tasks as "
                 + "plain processes: start Docker on this node, or constrain the service to nodes with Docker");
         RequireRoot("networks");
-        var addresses = task.Networks.Select(network => network.Attachment.Split(' ')
-            .FirstOrDefault(part => part.StartsWith(AddressPrefix, StringComparison.Ordinal))?[AddressPrefix.Length..]);
         return new SandboxPlan(SandboxKind.Joined)
         {
             Attachments = [.. task.Networks.Select(network => network.Attachment)],
             ResolverFile = task.ResolverFile,
-            Hosts = Hosts(task, addresses.FirstOrDefault(address => address is not null)),
+            Hosts = Hosts(task, task.AttachmentValues("addr").FirstOrDefault()),
         };
     }
 

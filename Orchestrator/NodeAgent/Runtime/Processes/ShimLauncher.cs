@@ -3,7 +3,6 @@ using Orchestrator.Core.Primitives.Linux;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
-/// <summary>Starts the shim of a task.</summary>
 internal sealed class ShimLauncher(ProcessRuntimeOptions options, TimeProvider time)
 {
     private const int MaxErrorLength = 4096;

@@ -37,7 +37,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     {
         var originals = CurrentGroups();
         foreach (var group in groups)
-            Enter(IsUnified(group), PathOf(group));
+            Enter(group);
         LimitProcesses(limits, unified => unified ? Directory.GetFileSystemEntries("/proc/self/task").Length : 1);
         try
         {
@@ -46,7 +46,7 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
         finally
         {
             foreach (var original in originals)
-                Enter(IsUnified(original), PathOf(original));
+                Enter(original);
             LimitProcesses(limits, _ => 0);
         }
     }
@@ -177,13 +177,13 @@ internal sealed class TaskCgroup(ImmutableArray<string> groups)
     }
 
     /// <summary>cgroup v1 moves one thread, which is enough for its children; v2 moves the whole process.</summary>
-    private static void Enter(bool unified, string path)
+    private static void Enter(string group)
     {
         var thread = Path.GetFileName(new FileInfo("/proc/thread-self").LinkTarget);
-        if (unified)
-            TryWrite($"{path}/cgroup.procs", Environment.ProcessId.ToString());
+        if (IsUnified(group))
+            TryWrite($"{PathOf(group)}/cgroup.procs", Environment.ProcessId.ToString());
         else
-            TryWrite($"{path}/tasks", thread ?? Environment.ProcessId.ToString());
+            TryWrite($"{PathOf(group)}/tasks", thread ?? Environment.ProcessId.ToString());
     }
 
     /// <summary>

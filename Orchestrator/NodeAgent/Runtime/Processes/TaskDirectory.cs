@@ -21,9 +21,7 @@ internal sealed class TaskDirectory(string root, string taskId)
     /// <summary>The task's <c>/etc/hosts</c>, when it has a network of its own.</summary>
     internal string HostsFile => File("hosts");
 
-    /// <summary>
-    /// Touched at each change: one flat directory can be watched for all tasks with one inotify instance.
-    /// </summary>
+    /// <summary>Touched at each change, so that one inotify instance can watch all tasks.</summary>
     internal string MarkFile => System.IO.Path.Combine(MarkDirectory(root), taskId);
 
     internal static string MarkDirectory(string root) => System.IO.Path.Combine(root, ".changes");

@@ -16,8 +16,8 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
     /// <summary>The timestamp, stream, F or P flag and newline, rounded up.</summary>
     private const int HeadBytes = 40;
 
-    private readonly PartialLine _stdout = new();
-    private readonly PartialLine _stderr = new();
+    private readonly ArrayBufferWriter<byte> _stdout = new(1024);
+    private readonly ArrayBufferWriter<byte> _stderr = new(1024);
     private readonly MemoryStream _batch = new();
     private SafeFileHandle? _file;
 
@@ -33,16 +33,16 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         while (!text.IsEmpty)
         {
             var end = text.IndexOf((byte)'\n');
-            var take = Math.Min(end < 0 ? text.Length : end, LongestPiece - partial.Length);
-            partial.Add(text[..take]);
+            var take = Math.Min(end < 0 ? text.Length : end, LongestPiece - partial.WrittenCount);
+            partial.Write(text[..take]);
             text = text[take..];
             if (take == end)
             {
-                Entry(stream, partial.Take(), whole: true);
+                Entry(stream, partial, whole: true);
                 text = text[1..];
             }
-            else if (partial.Length == LongestPiece)
-                Entry(stream, partial.Take(), whole: false);
+            else if (partial.WrittenCount == LongestPiece)
+                Entry(stream, partial, whole: false);
         }
 
         Flush();
@@ -51,10 +51,10 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
     /// <summary>Writes any unterminated last lines.</summary>
     internal void Finish()
     {
-        if (_stdout.Length > 0)
-            Entry(LogStream.Stdout, _stdout.Take(), whole: false);
-        if (_stderr.Length > 0)
-            Entry(LogStream.Stderr, _stderr.Take(), whole: false);
+        if (_stdout.WrittenCount > 0)
+            Entry(LogStream.Stdout, _stdout, whole: false);
+        if (_stderr.WrittenCount > 0)
+            Entry(LogStream.Stderr, _stderr, whole: false);
         Flush();
     }
 
@@ -64,8 +64,11 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
         _batch.Dispose();
     }
 
-    private void Entry(LogStream stream, ReadOnlySpan<byte> text, bool whole)
+    /// <summary>Moves the buffered line to the batch.</summary>
+    private void Entry(LogStream stream, ArrayBufferWriter<byte> line, bool whole)
     {
+        var text = line.WrittenSpan;
+        line.ResetWrittenCount();
         // A batch goes into one file: it must end where the file is full.
         if (_length + _batch.Length + text.Length + HeadBytes > plan.LogBytes)
             Flush();
@@ -136,28 +139,5 @@ internal sealed class TaskLogWriter(TaskDirectory directory, ProcessPlan plan, T
             UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
         }))
             return File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
-    }
-
-    /// <summary>Buffers an unterminated line. The buffer grows on demand.</summary>
-    private sealed class PartialLine
-    {
-        private byte[] _bytes = new byte[1024];
-
-        internal int Length { get; private set; }
-
-        internal void Add(ReadOnlySpan<byte> text)
-        {
-            if (Length + text.Length > _bytes.Length)
-                Array.Resize(ref _bytes, Math.Max(2 * _bytes.Length, Length + text.Length));
-            text.CopyTo(_bytes.AsSpan(Length));
-            Length += text.Length;
-        }
-
-        internal ReadOnlySpan<byte> Take()
-        {
-            var length = Length;
-            Length = 0;
-            return _bytes.AsSpan(0, length);
-        }
     }
 }

@@ -174,7 +174,6 @@ internal sealed class TaskNamespaces(SandboxPlan plan, TaskDirectory directory)
         return count == 1;
     }
 
-    /// <summary>Joins the namespaces of the task that owns the shared network.</summary>
     private bool TryJoinOwner()
     {
         var owner = RunRecord.Load(TaskDirectory.Beside(directory, plan.Owner).RunFile);

@@ -18,7 +18,8 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
     {
         if (!IsRunning(plan))
             return;
-        if (Signal(plan, plan.StopSignal) && await EndsWithinAsync(() => IsRunning(plan), grace, ct))
+        Signal(plan, plan.StopSignal);
+        if (await EndsWithinAsync(() => IsRunning(plan), grace, ct))
             return;
         Kill(plan);
         if (!await EndsWithinAsync(() => IsRunning(plan), KillTimeout, ct))
@@ -55,15 +56,14 @@ internal sealed class TaskStopper(ProcessObserver states, TimeProvider time)
         cgroup.Remove();
     }
 
-    private bool Signal(ProcessPlan plan, int signal)
+    private void Signal(ProcessPlan plan, int signal)
     {
         // Checked right before: a pid that now belongs to another process must not get the signal.
         if (RunRecord.Load(states.At(plan.TaskId.Value).RunFile) is not { IsTaskAlive: true } run)
-            return true;
-        if (LibC.kill(-run.Pid, signal) == 0 || Errno.Last == Errno.ESRCH)
-            return true;
-        throw new RuntimeException(
-            RuntimeFailure.Unavailable, $"cannot signal task {plan.TaskId}: {Errno.Message}");
+            return;
+        if (LibC.kill(-run.Pid, signal) != 0 && Errno.Last != Errno.ESRCH)
+            throw new RuntimeException(
+                RuntimeFailure.Unavailable, $"cannot signal task {plan.TaskId}: {Errno.Message}");
     }
 
     private bool IsRunning(ProcessPlan plan) => states.Observe(plan).State == ContainerState.Running;

@@ -3,12 +3,6 @@ namespace Orchestrator.NodeAgent.Runtime.Processes;
 /// <summary>Reads a task's resource usage from its cgroups, or else sums it over its processes.</summary>
 internal static class TaskUsage
 {
-    private const long NanosecondsPerTick = 10_000_000;
-
-    /// <summary>Fields of a line of <c>/proc/pid/net/dev</c> after the interface's name.</summary>
-    private const int ReceivedField = 0;
-    private const int SentField = 8;
-
     /// <param name="run">null: not started yet</param>
     internal static ContainerStats Read(ProcessPlan plan, RunRecord? run)
     {
@@ -17,7 +11,7 @@ internal static class TaskUsage
         var cgroup = new TaskCgroup(plan.Cgroups);
         var processes = cgroup.Processes() ?? Processes(run);
         return new ContainerStats(
-            cgroup.CpuNanoseconds() ?? processes.Sum(entry => entry.CpuTicks) * NanosecondsPerTick,
+            cgroup.CpuNanoseconds() ?? processes.Sum(entry => entry.CpuTicks) * KernelFiles.NanosecondsPerTick,
             cgroup.MemoryBytes() ?? processes.Sum(OwnBytes),
             plan.Limits.MemoryBytes,
             processes.Count)
@@ -51,27 +45,8 @@ internal static class TaskUsage
     {
         if (NetnsOf($"{pid}") is not { } netns || netns == NetnsOf("self"))
             return null;
-        var (received, sent) = (0L, 0L);
-        foreach (var line in ProcFiles.TryRead($"/proc/{pid}/net/dev").Split('\n'))
-        {
-            if (line.Split(':') is not [var name, var counters] || name.Trim() == "lo")
-                continue;
-            var fields = counters.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            received += long.Parse(fields[ReceivedField]);
-            sent += long.Parse(fields[SentField]);
-        }
-        return new ByteCounts(received, sent);
+        return KernelFiles.Traffic(ProcFiles.TryRead($"/proc/{pid}/net/dev"));
     }
 
-    private static string? NetnsOf(string process)
-    {
-        try
-        {
-            return new FileInfo($"/proc/{process}/ns/net").LinkTarget;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return null; // the process has ended, or is another user's
-        }
-    }
+    private static string? NetnsOf(string process) => ProcFiles.LinkTarget($"/proc/{process}/ns/net");
 }

@@ -16,9 +16,15 @@ internal sealed class VolumeTransferAgent(TransferHost? host)
         ? new(runtime, agent.Clock, agent.Options.DataDirectory) { Reserve = agent.Options.MinFreeDisk.BytesOf }
         : null);
 
-    public StreamHandler? For(VolumeTransferStreamRequest request) => host is null || request.Volumes.IsEmpty ? null
-        : request.IsReceiver ? (stream, ct) => ReceiveAsync(request, stream, ct)
-        : (stream, ct) => RunAsync(stream, channel => new VolumeSender(host, request.Volumes, channel, ct).Run(), ct);
+    public StreamHandler? For(VolumeTransferStreamRequest request)
+    {
+        if (host is null || request.Volumes.IsEmpty)
+            return null;
+        if (request.IsReceiver)
+            return (stream, ct) => ReceiveAsync(request, stream, ct);
+        return (stream, ct) =>
+            RunAsync(stream, channel => new VolumeSender(host!, request.Volumes, channel, ct).Run(), ct);
+    }
 
     /// <summary>The previous receiver has ended before this one responds, so it cannot write later.</summary>
     private async Task ReceiveAsync(VolumeTransferStreamRequest request, NodeStream stream, CancellationToken ct)

@@ -2,7 +2,6 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Orchestrator.NodeAgent.Volumes.TreeSync;
 
-/// <summary>The settings of one pass.</summary>
 /// <param name="Progress">called for each file and block with the bytes read; throws to end the pass</param>
 internal sealed record TreePass(TimeProvider Clock, Action<int> Progress)
 {
@@ -125,8 +124,7 @@ internal sealed class TreeSender(TreeIndex old, BinaryWriter index, BinaryWriter
         _ => TreeEntryKind.Special,
     };
 
-    /// <summary>Whether any later change of the file would change its stamp, so that the next pass can trust it.
-    /// </summary>
+    /// <summary>Whether any later change of the file would change its stamp, which the next pass relies on.</summary>
     private bool IsStampReliable(TreeStatus status, TreeEntryKind kind, DateTimeOffset settled)
     {
         if (pass.IsFinal || (!_tracksMappedWrites && kind == TreeEntryKind.File))
