@@ -121,9 +121,7 @@ public sealed partial class Agent : IDisposable
         context.Network.Changed = OnNetworkChanged;
     }
 
-    /// <summary>
-    /// The runtime's last description. <see cref="NodeDescription.RuntimeError"/> holds any failure.
-    /// </summary>
+    /// <summary>The runtime's last description. <see cref="NodeDescription.RuntimeError"/> holds any failure.</summary>
     public NodeDescription Description => _monitor.Current;
 
     /// <inheritdoc cref="TaskMeter.ReadAsync"/>
@@ -233,14 +231,9 @@ public sealed partial class Agent : IDisposable
     /// <summary>Stops all loops when one fails. Only the session loop ends normally, on node removal.</summary>
     private static async Task AwaitAllAsync(Task[] loops, CancellationTokenSource stop)
     {
-        var open = loops.ToList();
-        while (open.Count > 0)
-        {
-            var ended = await Task.WhenAny(open);
-            open.Remove(ended);
+        await foreach (var ended in Task.WhenEach(loops))
             if (!ended.IsCompletedSuccessfully)
                 await stop.CancelAsync();
-        }
         foreach (var failed in loops.Where(part => part.IsFaulted))
             await failed;
     }

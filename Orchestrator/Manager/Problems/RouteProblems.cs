@@ -24,7 +24,8 @@ internal static class RouteProblems
             {
                 var backend = gateway.Value.HasNodes ? health.OfBackend(route) : gateway.Value.Of(service, route);
                 if (backend is { Status: not (RouteDto.NoReadyTask or RouteDto.Maintenance) })
-                    yield return OfRoute(service, route, backend);
+                    yield return Problem.Of(
+                        ProblemKind.Route, service, OfBackend([GatewayOptions.NameOf(route)], service, backend));
                 if (health.OfCertificate(route) is { Status: RouteDto.CertificateFailed } certificate)
                     yield return new Problem(
                         ProblemKind.Certificate, route.Host, OfCertificate(route, certificate))
@@ -34,9 +35,6 @@ internal static class RouteProblems
             }
         }
     }
-
-    private static Problem OfRoute(Service service, HttpRoute route, RouteProblem backend) =>
-        Problem.Of(ProblemKind.Route, service, OfBackend([GatewayOptions.NameOf(route)], service, backend));
 
     public static Finding OfBackend(string[] routes, Service service, RouteProblem problem) => new(
         problem.Status is RouteDto.Maintenance or RouteDto.Failing ? Severity.Warn : Severity.Error, Check,

@@ -47,8 +47,9 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             var id = FormerNodeOf(request, role, cluster, ca) ?? IdOf(request);
             // An earlier request of this host may have been committed although its response was lost.
             var existing = context.Store.Current.Node(id);
-            if (role == NodeRole.Manager && existing is null)
-                RequireRoomForManager();
+            if (role == NodeRole.Manager && existing is null
+                && ManagerCount.Problem(context.Store.Current.Nodes.Values) is { } problem)
+                throw Refused(StatusCodes.Status409Conflict, problem);
             var peer = new PeerIdentity(id, role, cluster.Id);
             var certificate = Issue(ca, peer, request.CertificateRequest, cluster);
             var applied = await context.Proposer.ProposeAsync(
@@ -75,7 +76,10 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
     /// <exception cref="ProposalException">the read barrier failed</exception>
     public async Task<JoinResponse> RenewAsync(PeerIdentity peer, RenewRequest request, CancellationToken ct)
     {
-        await ConfirmAsync(ct);
+        // A renewal proposes nothing, so it needs a read barrier to detect that a newer leader has demoted the node.
+        if (!await context.Proposer.TryReadBarrierAsync(ConfirmTimeout, context.Time, ct))
+            throw Refused(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
+                + $"within {ConfirmTimeout.TotalSeconds:0} s: try again");
         var cluster = Cluster();
         var node = context.Store.Current.Node(peer.NodeId) ?? throw Removed(peer.NodeId);
         using var ca = CertificateAuthority.IssuerOf(cluster);
@@ -114,7 +118,8 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
             if (node.IsReady || state.TasksOn(id).Count > 0)
                 throw Refused(
                     StatusCodes.Status409Conflict, $"node {id} is in use: leave the cluster, then remove the node");
-            if (!(await context.Proposer.ProposeAsync(Removal(node), ct)).Accepted)
+            var removal = Transaction.Of(Change.Delete(node)) with { At = context.Now };
+            if (!(await context.Proposer.ProposeAsync(removal, ct)).Accepted)
                 continue;
             LogWithdrawn(logger, id);
             return;
@@ -157,9 +162,6 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
         return context.Store.Current.Node(id) is { Status.Address.Length: > 0 } ? new NodeId(context.Ids.Next()) : id;
     }
 
-    private Transaction Removal(Node node) =>
-        Transaction.Of(Change.Delete(node)) with { At = context.Time.GetUtcNow() };
-
     public static RefusedException Malformed(string message) => new(StatusCodes.Status400BadRequest, message);
 
     public static RefusedException Removed(NodeId id) =>
@@ -169,22 +171,6 @@ internal sealed partial class Admission(DispatchingContext context, NodeWriter n
 
     private Cluster Cluster() => context.Store.Current.Cluster
         ?? throw Refused(StatusCodes.Status503ServiceUnavailable, "this manager has no cluster yet");
-
-    private void RequireRoomForManager()
-    {
-        if (ManagerCount.Problem(context.Store.Current.Nodes.Values) is { } problem)
-            throw Refused(StatusCodes.Status409Conflict, problem);
-    }
-
-    /// <summary>
-    /// A renewal proposes nothing, so it needs a read barrier to detect that a newer leader has demoted the node.
-    /// </summary>
-    private async Task ConfirmAsync(CancellationToken ct)
-    {
-        if (!await context.Proposer.TryReadBarrierAsync(ConfirmTimeout, context.Time, ct))
-            throw Refused(StatusCodes.Status503ServiceUnavailable, "the managers did not confirm the node's role "
-                + $"within {ConfirmTimeout.TotalSeconds:0} s: try again");
-    }
 
     private NodeRole? RoleOf(NodeId id) =>
         context.IsMember(id) ? NodeRole.Manager : context.Store.Current.Node(id)?.Spec.Role;

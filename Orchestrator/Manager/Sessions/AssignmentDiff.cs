@@ -53,10 +53,9 @@ internal sealed record AssignmentDelta(
 /// <summary>Compares the assignments last sent to an agent with the current state. Pure.</summary>
 internal static class AssignmentDiff
 {
+    /// <summary>Resends each changed task. A task that needs a feature that the agent lacks is shut down.</summary>
     /// <param name="isHeld">whether a task must keep running for now, regardless of its desired state</param>
-    /// <param name="isOlderAgent">the agent lacks <see cref="AgentAbilities.Teams"/></param>
-    /// <param name="lacksPods">the agent lacks <see cref="AgentAbilities.Pods"/></param>
-    /// <param name="lacksDrivers">the agent lacks <see cref="AgentAbilities.SecretDrivers"/></param>
+    /// <param name="isOlderAgent">true for an agent of version 0.2 or earlier, like the other two flags</param>
     public static AssignmentDelta Between(
         AssignmentView view, StateSnapshot state, NodeId node, Func<TaskId, bool> isHeld, bool isOlderAgent = false,
         bool lacksPods = false, bool lacksDrivers = false)
@@ -73,10 +72,9 @@ internal static class AssignmentDiff
         // A held stop can be released without a change to the task.
         foreach (var key in held.IsEmpty ? changed : changed.Union(held).Order(StringComparer.Ordinal))
         {
-            var sent = StateToSend(view.Tasks.GetValueOrDefault(key), view.Held.Contains(key));
-            var task = tasks.GetValueOrDefault(key);
+            var (previous, task) = (view.Tasks.GetValueOrDefault(key), tasks.GetValueOrDefault(key));
+            var sent = StateToSend(previous, view.Held.Contains(key));
             var keepsRunning = task is not null && IsStopPending(task) && isHeld(task.Id);
-            var previous = view.Tasks.GetValueOrDefault(key);
             var holdChanged = task?.Suspension is not null && keepsRunning != view.Held.Contains(key);
             var hasChanged = outdated.Contains(key) || holdChanged
                 || task?.Suspension != previous?.Suspension || task?.StartsAfter != previous?.StartsAfter;
@@ -98,7 +96,6 @@ internal static class AssignmentDiff
         return new AssignmentDelta(put.ToImmutable(), removed.ToImmutable(), next);
     }
 
-    /// <summary>Whether the task needs a feature that its agent lacks.</summary>
     private static bool IsUnsupported(
         ServiceTask task, StateSnapshot state, HostRestrictions restrictions, bool isOlderAgent, bool lacksPods,
         bool lacksDrivers) =>
@@ -153,7 +150,7 @@ internal static class AssignmentDiff
     };
 
     /// <summary>
-    /// An agent that was downgraded after the placement would create the container with the default namespace's volumes
+    /// An agent downgraded to 0.2 after the placement would create the container with the default namespace's volumes
     /// and without its security settings. It ends the task instead, and the scheduler places the replacement.
     /// </summary>
     private static bool NeedsNewerAgent(ServiceTask task, ServiceSpec spec, HostRestrictions restrictions) =>
@@ -161,7 +158,7 @@ internal static class AssignmentDiff
         && (spec.Namespace.Length > 0 || SecurityFeatures.FirstOf(spec, restrictions) is not null);
 
     /// <summary>
-    /// A downgraded agent would leave sidecars unsupervised, skip probes and hooks, and show secret variables, so such
+    /// Version 0.2 would leave sidecars unsupervised, skip probes and hooks, and show secret variables, so such
     /// a task ends in any state. Other features have taken effect once the container starts.
     /// </summary>
     private static bool NeedsPods(ServiceTask task, ServiceSpec spec, StateSnapshot state) =>
@@ -178,7 +175,7 @@ internal static class AssignmentDiff
         || OptionRules.RequiredAbilities(spec, spec).HasFlag(AgentAbilities.Pods);
 
     /// <summary>
-    /// A downgraded agent would wait forever for the values of driver secrets. A started task ends only if it has
+    /// Version 0.2 would wait forever for the values of driver secrets. A started task ends only if it has
     /// secret variables, whose values that agent would lack for probes.
     /// </summary>
     private static bool NeedsDrivers(ServiceTask task, StateSnapshot state)
@@ -210,7 +207,7 @@ internal static class AssignmentDiff
             ServiceId = task.ServiceId,
             ServiceName = spec.Name,
             Namespace = spec.Namespace,
-            // An older leader would replace the task, wrongly assuming that its partitioned node has stopped it.
+            // A version 0.3 leader would replace the task, wrongly assuming that its partitioned node has stopped it.
             ServiceLabels = state.Level >= Formats.DataSafety ? Exclusiveness.RequestedLabels(spec) : spec.Labels,
             InPlaceRestart = InPlaceRestarts.PolicyOf(state, task),
             Slot = task.Slot,

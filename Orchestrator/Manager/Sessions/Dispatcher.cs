@@ -24,7 +24,6 @@ public sealed class Dispatcher
     private readonly Signal _broadcast;
     private readonly Signal _handover;
     private readonly Lock _publishing = new();
-    private CancellationToken _lifetime = new(canceled: true);
 
     public Dispatcher(DispatchingContext context, ILogger logger)
     {
@@ -56,7 +55,7 @@ public sealed class Dispatcher
     internal CloneGuard Clones { get; }
 
     /// <summary>Cancelled while <see cref="RunAsync"/> is not running.</summary>
-    internal CancellationToken Life => _lifetime;
+    internal CancellationToken Life { get; private set; } = new(canceled: true);
 
     public UsageSnapshot Usage => _shared.Usage.Current;
 
@@ -67,7 +66,7 @@ public sealed class Dispatcher
         var first = RouteTable.Of(_context.Store.Current);
         _shared.Held.Begin(before: null, first);
         _shared.Table = first;
-        _lifetime = stop.Token;
+        Life = stop.Token;
         Task[] loops =
         [
             WatchAsync(first, stop.Token), BroadcastAsync(first.Routes, stop.Token), _shared.Held.RunAsync(stop.Token),
@@ -115,9 +114,9 @@ public sealed class Dispatcher
             return _context.Store.Current.Node(node) is { IsDown: false }
                 ? InviteOutcome.NoSession
                 : InviteOutcome.NodeDown;
-        return !hello.SupportsStreams ? InviteOutcome.Unsupported
-            : session.TrySend(invitation) ? InviteOutcome.Sent
-            : InviteOutcome.NoSession;
+        if (!hello.SupportsStreams) // version 0.2 and earlier
+            return InviteOutcome.Unsupported;
+        return session.TrySend(invitation) ? InviteOutcome.Sent : InviteOutcome.NoSession;
     }
 
     internal async Task LeaveAsync(NodeId node, CancellationToken ct)

@@ -22,7 +22,6 @@ public static class DispatchingEndpoints
     private const int MaxTaskLogsBytes = 1024 * 1024;
 
     /// <param name="routes">the routes of the cluster port only</param>
-    /// <param name="store">this manager's state</param>
     /// <param name="leading">the dispatcher of this leadership; null while this manager does not lead</param>
     /// <param name="leaderAddress"><c>ip:port</c> of another manager that leads; empty when none is known</param>
     public static void Map(
@@ -151,8 +150,7 @@ public static class DispatchingEndpoints
         var request = (string)context.Request.RouteValues["requestId"]!;
         try
         {
-            var input = context.Request.Body;
-            if (await dispatcher.Logs.TryReceiveAsync(request, peer.NodeId, input, ct))
+            if (await dispatcher.Logs.TryReceiveAsync(request, peer.NodeId, context.Request.Body, ct))
                 return;
         }
         catch (Exception e) when (e is OperationCanceledException or ChannelClosedException)
@@ -191,11 +189,8 @@ public static class DispatchingEndpoints
         return WriteAsync(context, UsageTransfer.Of(dispatcher.Usage), ct);
     }
 
-    private static string AddressOf(HttpContext context)
-    {
-        var address = context.Connection.RemoteIpAddress;
-        return (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "";
-    }
+    private static string AddressOf(HttpContext context) =>
+        context.Connection.RemoteIpAddress is { } address ? ClientAddress.Plain(address).ToString() : "";
 
     private static async Task<T> ReadAsync<T>(HttpContext context, int maxBytes, CancellationToken ct) =>
         RecordSerializer.Deserialize<T>(await ClusterCall.ReadAsync(context, maxBytes, ct));

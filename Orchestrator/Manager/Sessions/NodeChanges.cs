@@ -30,7 +30,7 @@ internal static class NodeChanges
             description = description with { Networking = failing with { ProxyError = "" } };
         if (state.Level < Formats.Version05 && description.Networking is { } observed)
             description = description with { Networking = observed with { FailingRoutes = [], SilentPeers = [] } };
-        // An older leader would ignore memory pressure, and older managers would derive different events.
+        // A version 0.2 leader would ignore memory pressure, and its managers would derive different events.
         if (state.Level < Formats.Usage)
             description = description.WithMemoryPressure("");
         var number = node.Number == 0 && description.Networking is not null ? NodeNumbers.Free(state) : node.Number;

@@ -5,7 +5,6 @@ using Orchestrator.Core.Options;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>The nodes that have missed heartbeats.</summary>
 /// <param name="Suspects">nodes that get no new tasks from now on</param>
 /// <param name="Fenced">nodes whose lease has expired, so that they must have stopped their exclusive tasks</param>
 internal sealed record LivenessVerdict(
@@ -28,7 +27,7 @@ internal sealed record HeartbeatLog(IReadOnlyDictionary<string, LastBeat> LastSe
     /// <summary>Several nodes timed out and at most one responds: see <see cref="NodeLiveness.Listen"/>.</summary>
     public bool IsAlone { get; init; }
 
-    /// <summary>Id of this manager's own node; empty when unknown.</summary>
+    /// <summary>Empty when unknown.</summary>
     public string Self { get; init; } = "";
 }
 
@@ -196,7 +195,12 @@ internal sealed partial class LivenessLoop(
                     beats = beats with { ResumedAt = sessions.Now };
             }
             else
-                now += await PauseAsync(Limits.Heartbeat, ct);
+            {
+                var pause = Limits.Heartbeat / ChecksPerHeartbeat;
+                pause = pause < MaxPause ? pause : MaxPause;
+                await Task.Delay(pause, context.Time, ct);
+                now += pause;
+            }
             var late = sessions.Now - now;
             if (late < TimeSpan.Zero)
                 (now, late) = (now + late, TimeSpan.Zero);
@@ -225,15 +229,6 @@ internal sealed partial class LivenessLoop(
         foreach (var node in removed)
             sessions.Forget(new NodeId(node));
         _compared = removed.Length == 0 ? (state.Nodes, count) : default;
-    }
-
-    /// <returns>the intended length of the pause</returns>
-    private async Task<TimeSpan> PauseAsync(TimeSpan heartbeat, CancellationToken ct)
-    {
-        var pause = heartbeat / ChecksPerHeartbeat;
-        pause = pause < MaxPause ? pause : MaxPause;
-        await Task.Delay(pause, context.Time, ct);
-        return pause;
     }
 
     private async Task SuspectAsync(NodeId id, HeartbeatLog beats, CancellationToken ct)

@@ -31,9 +31,10 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
 
     public bool IsDescribed => _hello.Task.IsCompleted;
 
-    private bool KnowsDrivers => Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.SecretDrivers);
+    private NodeDescription Description => Volatile.Read(ref _description);
 
-    /// <summary>Handles the agent's hello message.</summary>
+    private bool Supports(AgentAbilities ability) => Description.Abilities.HasFlag(ability);
+
     /// <exception cref="InvalidDataException">its description is too large</exception>
     public void Greet(AgentHello hello)
     {
@@ -45,7 +46,6 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         Describe(hello.Description);
     }
 
-    /// <summary>Handles a new node description from the agent.</summary>
     /// <exception cref="InvalidDataException">the description is too large to store</exception>
     public void Describe(NodeDescription reported)
     {
@@ -81,18 +81,25 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     /// <param name="table">the source of all messages, so that a node knows the networks of its tasks</param>
     private async Task SendStateAsync(RouteTable table, SessionSecrets secrets, CancellationToken ct)
     {
+        var state = table.State;
         // A table in which the node is still down has no routes to its tasks. The next table follows shortly.
-        if (table.State.Node(session.Node) is { IsDown: true })
+        if (state.Node(session.Node) is { IsDown: true })
             return;
         await SendNetworksAsync(table, ct);
-        await SendFilesAsync(table.State, ct);
-        await SendTokensAsync(table.State, ct);
-        await SendAssignmentsAsync(table.State, ct);
-        await SendProvidedAsync(secrets, table.State, ct);
-        if (_volumes.Next(table.State, Volatile.Read(ref _description)) is { } volumes)
-            await session.Outbound.Writer.WriteAsync(volumes, ct);
-        if (_plugins.Next(table.State, Volatile.Read(ref _description).Abilities) is { } plugins)
-            await session.Outbound.Writer.WriteAsync(plugins, ct);
+        // Version 0.1 cannot parse this message, and gets no task that needs files.
+        if (Supports(AgentAbilities.TaskFiles))
+            foreach (var files in _files.Next(state, session.Node, Supports(AgentAbilities.SecretDrivers)))
+                await SendAsync(files, ct);
+        if (Supports(AgentAbilities.Teams) && _tokens.Next(state, context.Outside.Now) is { } tokens)
+            await SendAsync(tokens, ct);
+        await SendAssignmentsAsync(state, ct);
+        if (Supports(AgentAbilities.SecretDrivers))
+            foreach (var provided in secrets.Next(state))
+                await SendAsync(provided, ct);
+        if (_volumes.Next(state, Description) is { } volumes)
+            await SendAsync(volumes, ct);
+        if (_plugins.Next(state, Description.Abilities) is { } plugins)
+            await SendAsync(plugins, ct);
     }
 
     private async Task WaitForHelloAsync(CancellationToken ct)
@@ -111,7 +118,7 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
     // A node with a session and heartbeats is ready, even if it was marked suspect or down before.
     private async Task WriteNodeAsync(CancellationToken ct)
     {
-        var (state, description) = (context.State, Volatile.Read(ref _description));
+        var (state, description) = (context.State, Description);
         var row = state.Node(session.Node);
         var needsNumber = row is { Number: 0 } && description.Networking is not null && state.Level >= Formats.Networks;
         // Most wake-ups do not concern the stored node.
@@ -148,60 +155,38 @@ internal sealed class SessionFollower(NodeSession session, SessionsContext conte
         if (Canonical.Same(settings, Settings))
             return;
         Settings = settings;
-        await session.Outbound.Writer.WriteAsync(settings, ct);
+        await SendAsync(settings, ct);
     }
 
-    /// <summary>Sends only to agents that report network support: others could not parse the message.</summary>
+    /// <summary>Version 0.1 reports no network support, and could not parse the message.</summary>
     private async Task SendNetworksAsync(RouteTable table, CancellationToken ct)
     {
-        if (Volatile.Read(ref _description).Networking is null
-            || table.State.Node(session.Node) is not { Number: not 0 } self)
+        if (Description.Networking is null || table.State.Node(session.Node) is not { Number: not 0 } self)
             return;
-        var hasGateway = Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Gateway);
-        if (session.Networks.Next(table, self, hasGateway) is { } set)
-            await session.Outbound.Writer.WriteAsync(set, ct);
+        if (session.Networks.Next(table, self, Supports(AgentAbilities.Gateway)) is { } set)
+            await SendAsync(set, ct);
         else
             context.Held.Acknowledge(session.Node, session.Networks.InForce);
     }
 
-    /// <summary>Agents without file support could not parse the message, and get no task that needs files.</summary>
-    private async Task SendFilesAsync(StateSnapshot state, CancellationToken ct)
-    {
-        if (!Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.TaskFiles))
-            return;
-        foreach (var set in _files.Next(state, session.Node, KnowsDrivers))
-            await session.Outbound.Writer.WriteAsync(set, ct);
-    }
-
-    private async Task SendProvidedAsync(SessionSecrets secrets, StateSnapshot state, CancellationToken ct)
-    {
-        foreach (var set in KnowsDrivers ? secrets.Next(state) : [])
-            await session.Outbound.Writer.WriteAsync(set, ct);
-    }
-
-    private async Task SendTokensAsync(StateSnapshot state, CancellationToken ct)
-    {
-        if (Volatile.Read(ref _description).Abilities.HasFlag(AgentAbilities.Teams)
-            && _tokens.Next(state, context.Outside.Now) is { } set)
-            await session.Outbound.Writer.WriteAsync(set, ct);
-    }
-
     private async Task SendAssignmentsAsync(StateSnapshot state, CancellationToken ct)
     {
-        var abilities = Volatile.Read(ref _description).Abilities;
         var delta = AssignmentDiff.Between(
-            _view, state, session.Node, context.Held.Has, isOlderAgent: !abilities.HasFlag(AgentAbilities.Teams),
-            lacksPods: !abilities.HasFlag(AgentAbilities.Pods), lacksDrivers: !KnowsDrivers);
+            _view, state, session.Node, context.Held.Has, isOlderAgent: !Supports(AgentAbilities.Teams),
+            lacksPods: !Supports(AgentAbilities.Pods), lacksDrivers: !Supports(AgentAbilities.SecretDrivers));
         _view = delta.Next;
         if (delta.ToSet(_setNumber) is not { } set)
             return;
-        await session.Outbound.Writer.WriteAsync(set, ct);
+        await SendAsync(set, ct);
         _setNumber = set.ResultsIn;
     }
 
     private async Task SendRemovedAsync(CancellationToken ct)
     {
-        await session.Outbound.Writer.WriteAsync(new NodeRemoved(), ct);
+        await SendAsync(new NodeRemoved(), ct);
         session.Outbound.Writer.Complete();
     }
+
+    private ValueTask SendAsync(ManagerMessage message, CancellationToken ct) =>
+        session.Outbound.Writer.WriteAsync(message, ct);
 }

@@ -13,7 +13,6 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
     /// <summary>Shorter than any heartbeat timeout.</summary>
     private static readonly TimeSpan TouchInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <param name="address">IP address the agent connects from</param>
     /// <returns>when the session ends: true if all messages were sent, false if it was abandoned</returns>
     public async Task<bool> RunAsync(DuplexStreams streams, string address, CancellationToken ct)
     {
@@ -26,7 +25,7 @@ internal sealed partial class SessionRunner(NodeSession session, SessionsContext
         var sending = EndReasonAsync(sent, "all messages were sent");
         var following = EndReasonAsync(follower.RunAsync(stop.Token), "no more messages to send");
 
-        // The follower only queues its last message, so wait for the sender instead.
+        // The watcher only queues its last message, so wait for the sender instead.
         var first = await Task.WhenAny(session.Closed, receiving, sending);
         var why = await first;
         context.Sessions.Remove(session, why);

@@ -6,7 +6,7 @@ using Orchestrator.Manager.Usage;
 
 namespace Orchestrator.Manager.Sessions;
 
-/// <summary>The state that the sessions of all nodes share. <c>Outside</c> has the dispatcher's dependencies.</summary>
+/// <summary>The state that the sessions of all nodes share.</summary>
 internal sealed record SessionsContext(
     DispatchingContext Outside, SessionTable Sessions, StatusIntake Intake, NodeWriter Nodes)
 {

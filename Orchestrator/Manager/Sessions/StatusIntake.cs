@@ -47,28 +47,23 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     {
         try
         {
-            await WriteAllAsync(ct);
+            TrackTrials(context.Store.Current.Tasks.Values);
+            for (var interval = Task.CompletedTask; await WaitForReportsAsync(ct);)
+            {
+                await interval;
+                var batch = TakeBatch();
+                interval = Task.Delay(IntervalOf(context.Store.Current.Nodes.Count), context.Time, ct);
+                ReportWaiting(batch.Count + _queue.Reader.Count);
+                await WriteAsync(batch, ct);
+                ReportWaiting(_queue.Reader.Count);
+                if (batch.Any(IsLeaseRenewal))
+                    await ConfirmLeadershipAsync(ct);
+                SendReceipts(batch);
+            }
         }
         finally
         {
             ReportWaiting(0);
-        }
-    }
-
-    private async Task WriteAllAsync(CancellationToken ct)
-    {
-        TrackTrials(context.Store.Current.Tasks.Values);
-        for (var interval = Task.CompletedTask; await WaitForReportsAsync(ct);)
-        {
-            await interval;
-            var batch = TakeBatch();
-            interval = Task.Delay(IntervalOf(context.Store.Current.Nodes.Count), context.Time, ct);
-            ReportWaiting(batch.Count + _queue.Reader.Count);
-            await WriteAsync(batch, ct);
-            ReportWaiting(_queue.Reader.Count);
-            if (batch.Any(IsLeaseRenewal))
-                await ConfirmLeadershipAsync(ct);
-            SendReceipts(batch);
         }
     }
 
@@ -105,20 +100,14 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
         _reportedWaiting = reports;
     }
 
-    private static TimeSpan IntervalOf(int nodes)
-    {
-        var wanted = IntervalPerNode * nodes;
-        if (wanted < MinInterval)
-            return MinInterval;
-        return wanted > MaxInterval ? MaxInterval : wanted;
-    }
+    private static TimeSpan IntervalOf(int nodes) =>
+        TimeSpan.FromTicks(Math.Clamp((IntervalPerNode * nodes).Ticks, MinInterval.Ticks, MaxInterval.Ticks));
 
     /// <summary>An empty report is a lease renewal: exclusive tasks keep running only if it is acknowledged.</summary>
     private static bool IsLeaseRenewal(Reported item) => item.Report.Updates.IsEmpty;
 
     /// <summary>No lease for a node that is marked down, because its exclusive tasks may be replaced.</summary>
-    private bool MayRenew(NodeId node) =>
-        context.Store.Current.Node(node) is { IsDown: false };
+    private bool MayRenew(NodeId node) => context.Store.Current.Node(node) is { IsDown: false };
 
     /// <summary>
     /// Confirms with a quorum that there is no newer leader. If there were one, the barrier would bring this manager up
@@ -220,7 +209,6 @@ internal sealed partial class StatusIntake(DispatchingContext context, ILogger l
     private static partial void LogTooLarge(ILogger logger, string task);
 }
 
-/// <summary>One task's status, and the node that reports it.</summary>
 internal readonly record struct ReportedStatus(NodeId Node, TaskStatusUpdate Update);
 
 /// <summary>Turns the agents' reports into task changes. Pure.</summary>

@@ -5,7 +5,7 @@ using Orchestrator.Manager.Sessions.Logs;
 namespace Orchestrator.Manager.Streams;
 
 /// <summary>Reads the logs and statistics of tasks, over one stream to each of their nodes.</summary>
-/// <param name="fallback">reads logs through the leader, when the node or the leader predates streams</param>
+/// <param name="fallback">reads logs through the leader, if the node or the leader runs version 0.2 or earlier</param>
 internal sealed class TaskStreams(
     StreamBroker streams, TimeProvider time,
     Func<ILookup<NodeId, TaskId>, LogOptions, CancellationToken, IAsyncEnumerable<LogLine>> fallback)
@@ -13,7 +13,7 @@ internal sealed class TaskStreams(
     /// <summary>Includes opening the streams. A hung runtime loses only its own node's statistics.</summary>
     private static readonly TimeSpan StatsTimeout = TimeSpan.FromSeconds(15);
 
-    /// <summary>The oldest agents ignore <see cref="LogOptions.Use"/>, and must send no lines then.</summary>
+    /// <summary>Version 0.1 ignores <see cref="LogOptions.Use"/>, and must send no lines then.</summary>
     private static readonly LogOptions StatsAsLog = new() { Use = true, Tail = 0 };
 
     /// <summary>The tasks' lines, ordered by time. A line of <see cref="LogStream.System"/> reports a gap.</summary>

@@ -226,14 +226,7 @@ internal sealed class ResticSession(
 
     private async Task SendAsync(ResticReport report, CancellationToken ct)
     {
-        await _sending.WaitAsync(ct);
-        try
-        {
-            await FrameStream.WriteFrameAsync(stream, report, ct);
-        }
-        finally
-        {
-            _sending.Release();
-        }
+        using var permit = await _sending.AcquireAsync(ct);
+        await FrameStream.WriteFrameAsync(stream, report, ct);
     }
 }

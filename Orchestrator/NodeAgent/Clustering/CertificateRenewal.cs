@@ -24,7 +24,7 @@ internal sealed partial class CertificateRenewal(AgentContext agent, ManagerRost
     private readonly JoinClient _client = new(agent.Clock);
     private readonly Signal _settings = new(agent.Clock);
 
-    /// <summary>Wakes the loop. Call it when the session settings have changed.</summary>
+    /// <summary>Call it when the session settings have changed.</summary>
     public void Look() => _settings.Set();
 
     public async Task RunAsync(CancellationToken ct)

@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Clustering;
 /// <summary>
 /// Sends a host's requests to join, renew and leave, and to attach containers to networks. Any manager can be called: a
 /// follower returns a leader hint, and the request restarts there, including the CA check. The client is stateless,
-/// and a failure leaves nothing to clean up.
+/// and a failure leaves nothing to clean up. Every failure is a <see cref="JoinException"/>.
 /// </summary>
 public sealed class JoinClient(TimeProvider clock)
 {
@@ -21,11 +21,8 @@ public sealed class JoinClient(TimeProvider clock)
     /// <summary>Allows for a concurrent leader change, but ends a redirect loop between managers.</summary>
     private const int MaxHints = 2;
 
-    /// <summary>
-    /// Joins: the manager's CA is compared with the token's digest before any of the token's secret is sent.
-    /// </summary>
+    /// <summary>Compares the manager's CA with the token's digest before any of the token's secret is sent.</summary>
     /// <param name="manager"><c>ip:port</c></param>
-    /// <exception cref="JoinException">for any failure</exception>
     public Task<NodeIdentity> JoinAsync(string manager, JoinToken token, JoiningHost host, CancellationToken ct) =>
         TimedAsync(manager, async (address, timed) =>
         {
@@ -45,8 +42,7 @@ public sealed class JoinClient(TimeProvider clock)
             return key.Complete(Read(answer).Certificate, ca.ExportCertificatePem());
         }, ct);
 
-    /// <summary>Requests the node's next certificate, for a new key.</summary>
-    /// <exception cref="JoinException">for any failure; the current certificate is valid until it expires</exception>
+    /// <summary>Requests the next certificate, for a new key. The current one is valid until it expires.</summary>
     public Task<NodeIdentity> RenewAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
         TimedAsync(manager, async (address, timed) =>
         {
@@ -58,7 +54,6 @@ public sealed class JoinClient(TimeProvider clock)
         }, ct);
 
     /// <summary>Requests what the node missed of CA rotations. The caller must verify the response.</summary>
-    /// <exception cref="JoinException">for any failure</exception>
     internal Task<CatchUpResponse> CatchUpAsync(string manager, NodeIdentity identity, CancellationToken ct) =>
         TimedAsync(manager, async (address, timed) =>
         {
@@ -68,18 +63,15 @@ public sealed class JoinClient(TimeProvider clock)
                 await PostAsync(client, ClusterPaths.CatchUp, request, timed));
         }, ct);
 
-    /// <summary>Notifies the managers that this node is leaving.</summary>
-    /// <exception cref="JoinException">for any failure; the managers then detect a heartbeat timeout</exception>
+    /// <summary>Reports that this node is leaving. If that fails, the managers detect a heartbeat timeout.</summary>
     public Task LeaveAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
-        CallAsync(ClusterPaths.Leave, manager, identity, ct);
+        CallAsync(ClusterPaths.Leave, manager, identity, [], ct);
 
-    /// <summary>Notifies the managers that this host could not complete its join.</summary>
-    /// <exception cref="JoinException">for any failure: its node stays in the cluster's list</exception>
+    /// <summary>Reports that this host could not complete its join. If that fails, its node stays listed.</summary>
     public Task WithdrawAsync(string manager, LiveIdentity identity, CancellationToken ct) =>
-        CallAsync(ClusterPaths.Withdraw, manager, identity, ct);
+        CallAsync(ClusterPaths.Withdraw, manager, identity, [], ct);
 
     /// <summary>Requests an address on an attachable network for a standalone container.</summary>
-    /// <exception cref="JoinException">for any failure</exception>
     public Task<AssignedNetwork> AttachAsync(
         string manager, LiveIdentity identity, AttachRequest request, CancellationToken ct) =>
         CallAsync(
@@ -87,14 +79,10 @@ public sealed class JoinClient(TimeProvider clock)
             static answer => RecordSerializer.Deserialize<AssignedNetwork>(answer), ct);
 
     /// <summary>Releases a standalone container's address.</summary>
-    /// <exception cref="JoinException">for any failure</exception>
     public Task<byte[]> DetachAsync(
         string manager, LiveIdentity identity, DetachRequest request, CancellationToken ct) =>
-        CallAsync(
-            ClusterPaths.Detach, manager, identity, RecordSerializer.Serialize(request),
-            static answer => answer, ct);
+        CallAsync(ClusterPaths.Detach, manager, identity, RecordSerializer.Serialize(request), ct);
 
-    /// <exception cref="JoinException">for any failure</exception>
     public Task<EngineUse> ReadEngineUseAsync(
         string manager, LiveIdentity identity, EngineUseRequest request, CancellationToken ct) =>
         TimedAsync(manager, async (address, timed) =>
@@ -105,8 +93,9 @@ public sealed class JoinClient(TimeProvider clock)
                 await PostAsync(client, ClusterPaths.EngineUse, RecordSerializer.Serialize(request), timed));
         }, ct);
 
-    private Task<byte[]> CallAsync(string path, string manager, LiveIdentity identity, CancellationToken ct) =>
-        CallAsync(path, manager, identity, [], static answer => answer, ct);
+    private Task<byte[]> CallAsync(
+        string path, string manager, LiveIdentity identity, byte[] body, CancellationToken ct) =>
+        CallAsync(path, manager, identity, body, static answer => answer, ct);
 
     private Task<T> CallAsync<T>(
         string path, string manager, LiveIdentity identity, byte[] body, Func<byte[], T> read, CancellationToken ct) =>

@@ -29,9 +29,7 @@ internal sealed partial class RegistrationLoop(
                 await DeregisterAsync(entry, ct);
             }
             else
-            {
                 await Task.Delay(Period, time, ct);
-            }
         }
     }
 

@@ -41,10 +41,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             _refresh.Set();
     }
 
-    /// <summary>The node's network description has changed.</summary>
     public void OnNetworkingChanged() => TryReplace();
 
-    /// <summary>The node's pushed images have changed.</summary>
     public void OnPushedImagesChanged() => TryReplace();
 
     /// <param name="reason">empty without pressure</param>
@@ -141,7 +139,8 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
                 reported = reported with { Volumes = (reported.Volumes ?? new()) with { Removals = [.. removals] } };
             if (agent.Options.FormerNodeIds is { IsEmpty: false } former)
                 reported = reported with { Volumes = (reported.Volumes ?? new()) with { FormerNodeIds = former } };
-            return WithHost(reported, agent) with { Resources = WithGeneric(reported.Resources, agent.Options) };
+            var generic = reported.Resources.Generic.Union(agent.Options.GenericResources);
+            return WithHost(reported, agent) with { Resources = reported.Resources with { Generic = [.. generic] } };
         }
         catch (RuntimeException e)
         {
@@ -166,9 +165,6 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
             | (agent.Files.IsAvailable ? AgentAbilities.TaskFiles : 0) | PrivilegeGate.Allowed(agent),
     };
 
-    private static NodeResources WithGeneric(NodeResources reported, AgentOptions options) =>
-        reported with { Generic = [.. reported.Generic.Union(options.GenericResources)] };
-
     [LoggerMessage(Level = LogLevel.Warning, Message = "the runtime currently cannot start tasks: {Error}")]
     private partial void LogLost(string error);
 
@@ -182,7 +178,6 @@ internal sealed partial class EngineMonitor(AgentContext agent, NodeStorage stor
     private partial void LogAnswers(string version);
 }
 
-/// <summary>The monitor's callbacks.</summary>
 internal sealed record EngineEvents
 {
     /// <summary>The description has changed.</summary>

@@ -78,6 +78,5 @@ internal readonly record struct EngineOutage(TimeSpan Duration, bool IsStopped)
     }
 
     private static bool MustRunAlone(Assignment task) =>
-        ServiceOptions.Exclusive.Read(task.ServiceLabels)
-        || WritableMounts.NeedSingleWriter(task.Template, null);
+        ServiceOptions.Exclusive.Read(task.ServiceLabels) || WritableMounts.NeedSingleWriter(task.Template, null);
 }

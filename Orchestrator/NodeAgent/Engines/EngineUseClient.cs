@@ -17,7 +17,7 @@ internal sealed class EngineUseClient(Agent agent, LiveIdentity identity, TimePr
         }
         catch (JoinException)
         {
-            return WithoutManagers(request); // also under an older leader, which lacks the route
+            return WithoutManagers(request); // also under a version 0.3 leader, which lacks the route
         }
     }
 

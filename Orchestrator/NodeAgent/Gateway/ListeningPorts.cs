@@ -43,9 +43,7 @@ internal static class ListeningPorts
     public static IEnumerable<uint> Of(int pid) => Find(pid) ?? [];
 
     /// <summary>Whether the listening ports have open connections.</summary>
-    /// <param name="onlyUnserved">
-    /// count only connections that are not yet accepted, or that have unread or unsent data
-    /// </param>
+    /// <param name="onlyUnserved">count only connections that are not accepted yet, or have queued data</param>
     public static bool AreInUse(int pid, bool onlyUnserved) =>
         TableOf(pid) is { } table && AreInUse(table, onlyUnserved);
 

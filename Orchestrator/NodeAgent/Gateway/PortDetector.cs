@@ -37,7 +37,9 @@ internal static class PortDetector
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
     public static bool IsActive(TaskRecord task) => task.Assignment.PortDetection != PortDetection.None
-        && (task.Scan is null ? task.Status.Detected is not { Listening.IsEmpty: false } : !IsFinal(task.Scan));
+        && (task.Scan is null
+            ? task.Status.Detected is not { Listening.IsEmpty: false }
+            : task.Scan.WatchUntil is not null);
 
     /// <summary>The ports that receive the proxy's requests, if they are known before the task listens.</summary>
     public static IEnumerable<uint> ExpectedPorts(TaskRecord task, ContainerObservation running) =>
@@ -118,8 +120,6 @@ internal static class PortDetector
         PortDetection.Required => listening.Length != 1,
         _ => listening.IsEmpty && age >= TimeSpan.Zero && age < StartLimit,
     };
-
-    private static bool IsFinal(PortScan scan) => scan.WatchUntil is null;
 
     private static TimeSpan AgeOf(TaskRecord task, ContainerObservation running, DateTimeOffset now) =>
         now - (running.StartedAt ?? task.Status.Timestamp);

@@ -6,9 +6,7 @@ namespace Orchestrator.NodeAgent.Gateway;
 /// <summary>Derives the configuration of a node's proxy from the node's desired network state. Pure.</summary>
 internal static class ProxyConfigs
 {
-    /// <param name="before">
-    /// the last configuration; its services keep their virtual addresses, because open connections stay at the proxy
-    /// </param>
+    /// <param name="before">its services keep their virtual IPs, because open connections stay at the proxy</param>
     internal static ProxyConfig Of(NetworkIntent desired, ProxyConfig? before = null)
     {
         var view = desired.View;
@@ -65,17 +63,14 @@ internal static class ProxyConfigs
     }
 
     /// <summary>See <see cref="UplinkRange.TrustedSource"/>.</summary>
-    private static ProxySettings WithTrustedSources(ProxySettings settings)
+    private static ProxySettings WithTrustedSources(ProxySettings settings) => settings with
     {
-        return settings with
-        {
-            TrustedProxies = Extend(settings.TrustedProxies), ProxyProtocolPeers = Extend(settings.ProxyProtocolPeers),
-        };
+        TrustedProxies = Extend(settings.TrustedProxies), ProxyProtocolPeers = Extend(settings.ProxyProtocolPeers),
+    };
 
-        static ImmutableArray<string> Extend(ImmutableArray<string> ranges) => ranges.IsEmpty
-            ? ranges
-            : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSource}/{(range.IsIpv6 ? 128 : 32)}")];
-    }
+    private static ImmutableArray<string> Extend(ImmutableArray<string> ranges) => ranges.IsEmpty
+        ? ranges
+        : [.. ranges, .. UplinkRange.All.Select(range => $"{range.TrustedSource}/{(range.IsIpv6 ? 128 : 32)}")];
 
     /// <summary>The services with a domain, or in the mesh on one of the networks. Their tasks are not set.</summary>
     private static ImmutableArray<ProxyService> ServicesOf(
@@ -126,11 +121,9 @@ internal static class ProxyConfigs
     }
 
     private static IEnumerable<MeshTarget> MeshTargets(ImmutableArray<ProxyService> services) =>
-        from service in services
-        from target in service.VirtualAddresses
+        services.SelectMany(service => service.VirtualAddresses
             .SelectMany(_ => service.Http.MeshPorts, (address, port) => new MeshTarget(address, port))
-            .Concat(service.Aliases.Where(a => !a.IsFormer).Select(a => new MeshTarget(a.Address, a.Port)))
-        select target;
+            .Concat(service.Aliases.Where(a => !a.IsFormer).Select(a => new MeshTarget(a.Address, a.Port))));
 
     private static ImmutableArray<ProxyNetwork> NetworksOf(NetworkIntent desired)
     {

@@ -23,8 +23,7 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
     public Task<ProxyReport?> SendAsync(int pid, ProxyRequest request, CancellationToken ct) =>
         SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, ct);
 
-    /// <summary>Receives the services that need a task. Completes on cancellation or when the proxy exits, and at once
-    /// if the proxy is too old to queue requests.</summary>
+    /// <summary>Receives the services that need a task, until cancelled or until the proxy exits.</summary>
     public async Task WatchDemandAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

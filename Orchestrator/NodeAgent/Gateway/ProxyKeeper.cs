@@ -107,7 +107,7 @@ internal sealed partial class ProxyKeeper(
     /// <param name="desired">the desired state, whose routes are already in the kernel</param>
     internal async Task ApplyAsync(NetworkIntent desired, CancellationToken ct)
     {
-        await _applyLock.WaitAsync(ct);
+        using var permit = await _applyLock.AcquireAsync(ct);
         try
         {
             if (!_isRemoved)
@@ -120,25 +120,14 @@ internal sealed partial class ProxyKeeper(
             if (!_mesh.HasFailed)
                 _mesh = _mesh with { HasFailed = true };
         }
-        finally
-        {
-            _applyLock.Release();
-        }
     }
 
     /// <summary>The node leaves its cluster: kills all proxies and removes their files.</summary>
     internal async Task RemoveAsync(CancellationToken ct)
     {
-        await _applyLock.WaitAsync(ct);
-        try
-        {
-            _isRemoved = true;
-            await _launcher.StopAsync(kills: true, ct);
-        }
-        finally
-        {
-            _applyLock.Release();
-        }
+        using var permit = await _applyLock.AcquireAsync(ct);
+        _isRemoved = true;
+        await _launcher.StopAsync(kills: true, ct);
     }
 
     public void Dispose() => _applyLock.Dispose();

@@ -39,9 +39,9 @@ internal static class ProxyRules
     {
         var routes = view.Services.Values.SelectMany(service => service.Http?.Routes ?? []);
         var gateway = PlacementOf(view);
-        return routes.Any(route => route.Tls != CertificateSource.None) ? [gateway.HttpPort, gateway.HttpsPort]
-            : routes.Any() ? [gateway.HttpPort]
-            : [];
+        if (routes.Any(route => route.Tls != CertificateSource.None))
+            return [gateway.HttpPort, gateway.HttpsPort];
+        return routes.Any() ? [gateway.HttpPort] : [];
     }
 
     /// <param name="port">one of <see cref="GatewayPorts"/></param>

@@ -108,7 +108,7 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
         var directory = agent.Options.DataDirectory;
         FileStream? scratch = null;
         ImageExport? export = null;
-        await _export.WaitAsync(ct);
+        using var permit = await _export.AcquireAsync(ct);
         try
         {
             await ReplyAsync(stream, SaveAsync, ct);
@@ -122,7 +122,6 @@ internal sealed partial class ImageAgent(AgentContext agent, NodeStorage storage
         {
             if (scratch is not null)
                 await scratch.DisposeAsync();
-            _export.Release();
         }
 
         async Task<ImageReply> SaveAsync()

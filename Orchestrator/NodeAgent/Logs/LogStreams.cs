@@ -8,8 +8,8 @@ using Orchestrator.NodeAgent.Tasks;
 namespace Orchestrator.NodeAgent.Logs;
 
 /// <summary>
-/// Serves the log requests of managers that predate node streams. Each request gets an upload on the session's
-/// connection, which ends with the session.
+/// Serves the log requests of version 0.2 managers, which have no node streams. Each request gets an upload on the
+/// session's connection, which ends with the session.
 /// </summary>
 internal sealed partial class LogStreams(AgentContext agent, RunnerTable runners)
 {

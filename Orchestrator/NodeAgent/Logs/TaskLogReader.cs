@@ -78,7 +78,7 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         return new TaskStats { TaskId = task, ReadAt = agent.Now, Stats = stats };
     }
 
-    /// <summary>Managers that predate node streams request statistics as a log line.</summary>
+    /// <summary>Version 0.2 managers request statistics as a log line.</summary>
     private async Task WriteStatsAsync(TaskId task, ChannelWriter<LogLine> output, CancellationToken ct)
     {
         if (await ReadStatsAsync(task, ct) is not { } reading)
@@ -125,15 +125,14 @@ internal sealed class TaskLogReader(AgentContext agent, RunnerTable runners)
         var view = runner.View;
         return view switch
         {
-            { Seen: ContainerFinding.Seen seen } => await CompleteAsync(seen.Container, ct),
+            // The cached view of a newly created container lacks some fields, such as the TTY flag.
+            { Seen: ContainerFinding.Seen { Container: { State: ContainerState.Created } created } } =>
+                await agent.Runtime.InspectAsync(created.ContainerId, ct),
+            { Seen: ContainerFinding.Seen seen } => seen.Container,
             { Task.ContainerId.Length: > 0 } => await agent.Runtime.InspectAsync(view.Task.ContainerId, ct),
             _ => null,
         };
     }
-
-    /// <summary>The cached view of a newly created container lacks some fields, such as the TTY flag.</summary>
-    private async Task<ContainerObservation?> CompleteAsync(ContainerObservation seen, CancellationToken ct) =>
-        seen.State == ContainerState.Created ? await agent.Runtime.InspectAsync(seen.ContainerId, ct) : seen;
 
     public static LogLine Explanation(TaskId task, string reason, DateTimeOffset now) => new()
     {

@@ -11,7 +11,7 @@ namespace Orchestrator.NodeAgent.Networks;
 /// <example><code>gate@1 addr@10.0.1.5 gw@10.0.1.1 net@1 subnet@10.0.1.0/24 mtu@1450 also@10.0.2.9</code></example>
 public sealed record Attachment
 {
-    /// <summary>Whether this network has the task's default route. True for at most one of its networks.</summary>
+    /// <summary>True for at most one of the task's networks.</summary>
     public bool IsGate { get; init; }
 
     public required IPAddress Address { get; init; }

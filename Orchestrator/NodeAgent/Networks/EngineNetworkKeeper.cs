@@ -18,7 +18,6 @@ internal sealed partial class EngineNetworkKeeper(AgentContext agent, KnownNetwo
     private readonly Signal _changed = new(agent.Clock);
     private readonly Signal _urgent = new(agent.Clock);
 
-    /// <summary>Requests a sync.</summary>
     public void Look(bool isUrgent)
     {
         if (isUrgent)

@@ -24,9 +24,7 @@ public interface INodeNetwork
     /// <summary>A session has ended, or could not be opened. The next one begins with a complete set.</summary>
     void NoteNoSession();
 
-    /// <summary>
-    /// Sets the current list of local tasks that have both networks and host ports (mode=host). Does not block.
-    /// </summary>
+    /// <summary>Sets the local tasks that have both networks and host ports (mode=host). Does not block.</summary>
     void Publish(ImmutableArray<PublishedTask> tasks);
 
     /// <summary>Runs until cancelled. The network configuration stays in place afterwards.</summary>
@@ -65,15 +63,18 @@ public sealed record TaskNetworks(TaskId Task, ImmutableArray<AssignedNetwork> N
 
     /// <summary>Null for a standalone container.</summary>
     public ServiceId? Service { get; init; }
+
+    internal IEnumerable<NetworkAddress> Addresses => Networks.Select(joined => new NetworkAddress
+    {
+        Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
+    });
 }
 
 /// <summary>A task's network settings for the runtime.</summary>
 /// <param name="Attachments">
 /// texts of <see cref="Attachment"/> in the order of the task's networks; empty for one that the engine manages itself
 /// </param>
-/// <param name="ResolverFile">
-/// the task's <c>/etc/resolv.conf</c>; empty if the task joins only the engine's networks
-/// </param>
+/// <param name="ResolverFile">its <c>/etc/resolv.conf</c>; empty if it joins only the engine's networks</param>
 public sealed record PreparedNetworks(ImmutableArray<string> Attachments, string ResolverFile);
 
 /// <summary>The host ports that are forwarded to a local task.</summary>

@@ -90,7 +90,6 @@ internal sealed partial class NetworkWork : IDisposable
     private string _hostListing = "";
     private string _names = "";
     private DataLink? _link;
-    private int _deviceMtu = UnderlayMtu.Ethernet;
 
     private NetworkWork(NetworkPrograms programs, NodeNetworkSettings settings, RouterNamespace netns, ILogger logger)
     {
@@ -129,7 +128,7 @@ internal sealed partial class NetworkWork : IDisposable
     internal string Space => _router.Space;
 
     /// <summary>The underlay MTU.</summary>
-    internal int DeviceMtu => _deviceMtu;
+    internal int DeviceMtu { get; private set; } = UnderlayMtu.Ethernet;
 
     /// <summary>The MTU of tasks.</summary>
     internal int Mtu => _link?.Mtu ?? DataLink.MtuOver(UnderlayMtu.Ethernet, AddressFamily.InterNetwork);
@@ -305,7 +304,7 @@ internal sealed partial class NetworkWork : IDisposable
             RouterMade(_logger, _router.Space);
         else if (!seen.IsUp || string.IsNullOrEmpty(seen.Link))
             RouterRepaired(_logger);
-        (_link, _deviceMtu) = (link, mtu);
+        (_link, DeviceMtu) = (link, mtu);
     }
 
     /// <summary>Raises both MTUs if tasks could not use IPv6. The host then fragments the longest packets.</summary>
@@ -402,11 +401,7 @@ internal sealed partial class NetworkWork : IDisposable
         var leaving = AddressesOf(
             view.Tasks.Values.Where(task => !task.Serves && !task.IsOnTrial).SelectMany(task => task.Addresses));
         var known = AddressesOf(view.Tasks.Values.SelectMany(task => task.Addresses));
-        known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Networks)
-            .Select(joined => new NetworkAddress
-            {
-                Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
-            })));
+        known.UnionWith(AddressesOf(intent.Joining.Values.SelectMany(task => task.Addresses)));
         var former = AddressesOf((_migratedView ?? view).Tasks.Values.SelectMany(task => task.Addresses));
         former.UnionWith(redirected);
         former.UnionWith(_flows.ScheduledServers);
@@ -433,18 +428,14 @@ internal sealed partial class NetworkWork : IDisposable
         if (unused.Count > 0)
             await TryAsync(["ip", "-force", "-batch", "-"], state.RemoveRoutes(unused), ct);
 
-        // A published port may lead to a task on a network that this node does not carry.
+        // A published port may lead to a task on a network that this node is not on.
         bool IsGone(Flow flow) => !known.Contains(flow.Server)
             && (former.Contains(flow.Server) || subnets.Any(subnet => subnet.Contains(flow.Server))
                 || (flow.Mark == RouterRules.ExternalMark && !OverlayAddresses.IsEntry(flow.Server)));
     }
 
     private static HashSet<IPAddress> AddressesOf(IEnumerable<NetworkAddress> addresses) =>
-    [
-        .. addresses.SelectMany(address => new[] { address.Address, address.Address6 })
-            .Select(text => IPAddress.TryParse(text, out var address) ? address : null)
-            .OfType<IPAddress>(),
-    ];
+        [.. addresses.SelectMany(RouterState.IpsOf)];
 
     private async Task PublishAsync(NetworkIntent intent, bool fullCheck, bool repair, CancellationToken ct)
     {

@@ -89,6 +89,8 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public Action Changed { get; set; } = static () => { };
 
+    private NetworkIntent Desired => Volatile.Read(ref _desired);
+
     public void Take(NetworkSet set)
     {
         lock (_gate)
@@ -129,9 +131,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public FirewallNeeds ReadFirewallNeeds()
     {
-        NetworkView view;
-        lock (_gate)
-            view = _desired.View;
+        var view = Desired.View;
         var peers = view.Nodes.Values.Where(node => node.Number != view.Self && IPAddress.IsValid(node.Address));
         var encrypts = view.Nodes.GetValueOrDefault(view.Self)?.PublicKey.Length > 0;
         return new FirewallNeeds(AddressesOf(_ => true), view.DataPort)
@@ -143,11 +143,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
             [.. peers.Where(matches).Select(node => IPAddress.Parse(node.Address))];
     }
 
-    public RoutedNetwork? Find(NetworkId id)
-    {
-        lock (_gate)
-            return _desired.View.Networks.GetValueOrDefault(id.Value);
-    }
+    public RoutedNetwork? Find(NetworkId id) => Desired.View.Networks.GetValueOrDefault(id.Value);
 
     public void Publish(ImmutableArray<PublishedTask> tasks)
     {
@@ -218,9 +214,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
                 ?? throw new NetworkException($"'{text}' is not a valid network attachment")),
         ];
         await connector.JoinAsync(task, pid, joins, ct);
-        RoutedTask? routed;
-        lock (_gate)
-            routed = _desired.View.Tasks.GetValueOrDefault(task.Value);
+        var routed = Desired.View.Tasks.GetValueOrDefault(task.Value);
         if (routed is not { Nameservers.IsEmpty: true } && joins.FirstOrDefault(join => join.IsGate) is { } main)
             OnDisk(() => _namespaces.Add(task.Value, main.Address, pid));
     }
@@ -247,28 +241,14 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     public async Task RemoveAsync(CancellationToken ct)
     {
-        await _applyLock.WaitAsync(ct);
-        try
-        {
-            _removed = true;
-            await _maintenanceLock.WaitAsync(ct);
-            try
-            {
-                if (!Environment.IsPrivilegedProcess || !ProgramFiles.Missing(ProgramFiles.Has).IsEmpty)
-                    return;
-                _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
-                await _work.RemoveAsync(ct);
-                OnDisk(_namespaces.Clear);
-            }
-            finally
-            {
-                _maintenanceLock.Release();
-            }
-        }
-        finally
-        {
-            _applyLock.Release();
-        }
+        using var applyPermit = await _applyLock.AcquireAsync(ct);
+        _removed = true;
+        using var maintenancePermit = await _maintenanceLock.AcquireAsync(ct);
+        if (!Environment.IsPrivilegedProcess || !ProgramFiles.Missing(ProgramFiles.Has).IsEmpty)
+            return;
+        _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
+        await _work.RemoveAsync(ct);
+        OnDisk(_namespaces.Clear);
     }
 
     /// <summary>Diagnoses the tasks' connectivity. Read-only.</summary>
@@ -276,25 +256,13 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <exception cref="NetworkException">the checks cannot run on this host</exception>
     public async Task<NetworkFacts?> ExamineAsync(CancellationToken ct)
     {
-        NetworkView view;
-        lock (_gate)
-        {
-            if (!_desired.NeedsRouter)
-                return null;
-            view = _desired.View;
-        }
+        if (Desired is not { NeedsRouter: true, View: var view })
+            return null;
         if (Description.Error.Length > 0 || _work is not { } work)
             return new NetworkFacts { Error = Description.Error };
         bool hasRules;
-        await _applyLock.WaitAsync(ct);
-        try
-        {
+        using (await _applyLock.AcquireAsync(ct))
             hasRules = await work.HasRulesAsync(ct);
-        }
-        finally
-        {
-            _applyLock.Release();
-        }
         return new NetworkFacts
         {
             LacksRules = !hasRules,
@@ -417,7 +385,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
         while (true)
         {
             await Task.Delay(monitor.Pause, _time, ct);
-            var desired = Volatile.Read(ref _desired);
+            var desired = Desired;
             ImmutableArray<int> unreachable = [];
             try
             {
@@ -441,24 +409,17 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
 
     private async Task MaintainAsync(bool fullCheck, CancellationToken ct)
     {
-        await _maintenanceLock.WaitAsync(ct);
-        try
-        {
-            if (_removed || _work is not { } work)
-                return;
-            var changed = !work.IsKept || _joinError.Length > 0;
-            if (await work.KeepAsync(fullCheck, ct) is not { } view)
-                return;
-            _joinError = "";
-            if (changed)
-                _changed.Set(); // tasks may be waiting for the maintenance
-            if (changed || fullCheck || _saved.IsUrgent(view))
-                Save(view);
-        }
-        finally
-        {
-            _maintenanceLock.Release();
-        }
+        using var permit = await _maintenanceLock.AcquireAsync(ct);
+        if (_removed || _work is not { } work)
+            return;
+        var changed = !work.IsKept || _joinError.Length > 0;
+        if (await work.KeepAsync(fullCheck, ct) is not { } view)
+            return;
+        _joinError = "";
+        if (changed)
+            _changed.Set(); // tasks may be waiting for the maintenance
+        if (changed || fullCheck || _saved.IsUrgent(view))
+            Save(view);
     }
 
     /// <summary>A failed save, as on a full disk, only affects the view that is used after a reboot.</summary>
@@ -488,7 +449,7 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <param name="repairs">also use it if the router exists, but it or the host's rules are broken</param>
     private async Task UseSavedViewAsync(bool repairs, CancellationToken ct)
     {
-        if (Volatile.Read(ref _desired).View.Self != 0 || _saved.Load() is not { } view)
+        if (Desired.View.Self != 0 || _saved.Load() is not { } view)
             return;
         var netns = await RouterNamespace.FindAsync(_programs, _settings.HostNetns, ct);
         if (File.Exists(netns.Path) && (!repairs || await IsIntactAsync(netns, ct)))
@@ -506,42 +467,34 @@ public sealed partial class NodeNetwork : INodeNetwork, IDisposable
     /// <summary>Applies the current desired state, and completes the waiting tasks.</summary>
     private async Task StepAsync(string problem, bool fullCheck, CancellationToken ct)
     {
-        await _applyLock.WaitAsync(ct);
-        try
+        using var permit = await _applyLock.AcquireAsync(ct);
+        NetworkIntent desired;
+        ImmutableArray<WaitingTask> waiting;
+        int count;
+        lock (_gate)
+            (desired, waiting, count) = (_desired, [.. _waiting], _fullSyncs);
+
+        // Until the managers send a view, the kernel's existing configuration is kept.
+        if (_removed || desired.View.Self == 0)
+            return;
+
+        // The files show that an earlier daemon has left a router, whose addresses may have to change.
+        var applies = problem.Length == 0 && (desired.NeedsRouter || _work is not null || HasEarlierFiles());
+        if (applies)
         {
-            NetworkIntent desired;
-            ImmutableArray<WaitingTask> waiting;
-            int count;
-            lock (_gate)
-                (desired, waiting, count) = (_desired, [.. _waiting], _fullSyncs);
-
-            // Until the managers send a view, the kernel's existing configuration is kept.
-            if (_removed || desired.View.Self == 0)
-                return;
-
-            // The files show that an earlier daemon has left a router, whose addresses may have to change.
-            var applies = problem.Length == 0 && (desired.NeedsRouter || _work is not null || HasEarlierFiles());
-            if (applies)
-            {
-                _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
-
-                // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
-                await _work.ApplyAsync(
-                    desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Complete)),
-                    CancellationToken.None);
-                if (!_work.IsKept)
-                    _maintain.Set();
-            }
-
-            // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
-            Finish(!applies && Acknowledge(desired.View.Number, count), problem, desired, waiting);
-            if (applies)
-                PassToProxy(new RoutedState(desired, (desired.View.Number, count)));
+            _work ??= await NetworkWork.CreateAsync(_programs, _settings, _logger, ct);
+            // Not cancellable: a half-applied state would stay until the next daemon reaches the managers.
+            await _work.ApplyAsync(
+                desired, fullCheck, () => PassToProxy(new RoutedState(desired, _routed?.Complete)),
+                CancellationToken.None);
+            if (!_work.IsKept)
+                _maintain.Set();
         }
-        finally
-        {
-            _applyLock.Release();
-        }
+
+        // A node that applies nothing acknowledges at once, so that the leader does not wait for it.
+        Finish(!applies && Acknowledge(desired.View.Number, count), problem, desired, waiting);
+        if (applies)
+            PassToProxy(new RoutedState(desired, (desired.View.Number, count)));
     }
 
     private bool HasEarlierFiles() => File.Exists(_settings.NamesFile) || Directory.Exists(_settings.ProxyDirectory);

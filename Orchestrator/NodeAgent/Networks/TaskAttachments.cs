@@ -52,21 +52,21 @@ internal static class TaskAttachments
 
     private static Attachment Create(AssignedNetwork network, TaskNetworks task, bool isDefault, int mtu)
     {
-        var (own, on) = (network, network.Network);
+        var on = network.Network;
         try
         {
             return new Attachment
             {
                 IsGate = isDefault,
-                Address = IPAddress.Parse(own.Address),
+                Address = IPAddress.Parse(network.Address),
                 Gateway = IPAddress.Parse(on.Gateway),
                 Network = on.Number,
                 Subnet = IPNetwork.Parse(on.Subnet),
                 ExtraSubnets = on.Ingress ? [] : [.. on.ExtraSubnets.Select(IPNetwork.Parse)],
                 Mtu = mtu,
-                Address6 = own.Address6.Length == 0 ? null : IPAddress.Parse(own.Address6),
-                Gateway6 = own.Address6.Length == 0 ? null : IPAddress.Parse(on.Gateway6),
-                Subnet6 = own.Address6.Length == 0 ? null : IPNetwork.Parse(on.Subnet6),
+                Address6 = network.Address6.Length == 0 ? null : IPAddress.Parse(network.Address6),
+                Gateway6 = network.Address6.Length == 0 ? null : IPAddress.Parse(on.Gateway6),
+                Subnet6 = network.Address6.Length == 0 ? null : IPNetwork.Parse(on.Subnet6),
                 Others =
                 [
                     .. task.Networks.Where(other => other != network)

@@ -108,6 +108,7 @@ internal sealed class SinkReader(
         }
     }
 
+    /// <summary>Queues each line after the saved position, and tracks how long the full queue has paused it.</summary>
     private async Task<ReadEnd> CopyAsync(
         ContainerObservation container, CancellationTokenSource idle, CancellationToken ct)
     {

@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 
 namespace Orchestrator.Manager.Sessions.Logs;
 
-/// <summary>
-/// Reads logs through the agents' sessions at the leader. Only agents and managers that predate node streams need it.
-/// </summary>
+/// <summary>Reads logs through the agents' sessions at the leader, for version 0.2, which has no streams.</summary>
 public sealed class LogBroker
 {
     private const string Unavailable = "its node is not available";
@@ -24,7 +22,6 @@ public sealed class LogBroker
         _sessions = sessions;
     }
 
-    /// <summary>Requests that have not ended.</summary>
     internal int OpenParts => _pending.Count;
 
     /// <summary>

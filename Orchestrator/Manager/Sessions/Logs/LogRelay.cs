@@ -17,7 +17,6 @@ public sealed class LogRelay(LiveIdentity identity, TimeProvider time, Func<stri
     /// Like <see cref="LogBroker.ReadAsync"/>. If the leader is lost meanwhile, a final line of
     /// <see cref="LogStream.System"/> reports that.
     /// </summary>
-    /// <param name="tasks">the tasks by the node they run on</param>
     public async IAsyncEnumerable<LogLine> ReadAsync(
         ILookup<NodeId, TaskId> tasks, LogOptions options, [EnumeratorCancellation] CancellationToken ct)
     {

@@ -86,7 +86,6 @@ internal sealed partial class GuestAddresses(DispatchingContext context, ILogger
         }
     }
 
-    /// <summary>The deletions of the containers on such nodes. Pure.</summary>
     internal static ImmutableArray<Change> Lost(StateSnapshot state, DateTimeOffset now) =>
     [
         .. state.Containers.Values

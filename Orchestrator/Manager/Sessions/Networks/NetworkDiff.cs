@@ -56,7 +56,7 @@ internal static class NetworkDiff
         };
     }
 
-    /// <summary>For an agent without a proxy, which would store the private keys and passwords unencrypted.</summary>
+    /// <summary>Version 0.2 has no proxy, and would store the private keys and passwords unencrypted.</summary>
     public static NetworkSet WithoutGateway(NetworkSet set) => set with
     {
         Services = [.. set.Services.Select(service => service.Http is null ? service : service with { Http = null })],

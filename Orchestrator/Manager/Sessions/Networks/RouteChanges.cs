@@ -21,8 +21,7 @@ internal sealed class RouteChanges
     public RouteChanges(StateSnapshot before, StateSnapshot after)
     {
         (_before, _after) = (before, after);
-        foreach (var service in MapDifference.Between(before.Services, after.Services))
-            _services.Add(service.Key);
+        _services.UnionWith(MapDifference.Between(before.Services, after.Services).Select(service => service.Key));
         // A new service may take the name of a removed one that still serves its dependents.
         if (_services.Any(id => !before.Services.ContainsKey(id)))
             _services.UnionWith(RemovalOrder.Waiting(after));
@@ -35,8 +34,7 @@ internal sealed class RouteChanges
         _services.UnionWith(NetworkPolicies.AffectedCallees(before, after));
         _services.UnionWith(AuthServers.Affected(before, after));
         _services.UnionWith(DomainPages.Affected(before, after));
-        foreach (var container in MapDifference.Between(before.Containers, after.Containers))
-            _containers.Add(container.Key);
+        _containers.UnionWith(MapDifference.Between(before.Containers, after.Containers).Select(change => change.Key));
         var (old, names) = (before.All(StoredKinds.ServiceNames), after.All(StoredKinds.ServiceNames));
         Names = ReferenceEquals(old, names) ? [] : [.. MapDifference.Between(old, names).Select(name => name.Key)];
         foreach (var network in MapDifference.Between(before.Networks, after.Networks))

@@ -11,8 +11,8 @@ internal sealed class RouteImpact
 
     public RouteImpact(Routes before, RouteTable after)
     {
-        var (old, now) = (before, after.Routes);
         _after = after;
+        var (old, now) = (before, after.Routes);
         // Standalone containers are on attachable networks, which are sent to every node.
         _affectsAll = old.DataPort != now.DataPort || !ReferenceEquals(old.Nodes, now.Nodes)
             || !ReferenceEquals(old.Networks, now.Networks) || !ReferenceEquals(old.Containers, now.Containers)

@@ -65,7 +65,7 @@ internal sealed record RouteTable
             Gateway = Routes.Gateway.After(state, Routes.Services, services).WithNodes(State, state, changes.Nodes),
             Containers = Put(Routes.Containers, changes.Containers, id => RowOf(
                 state, state.Containers.GetValueOrDefault(id))),
-            Names = Put(Routes.Names, changes.Names, id => ServiceNameRoutes.RowOf(
+            Names = Put(Routes.Names, changes.Names, id => RowOf(
                 state.All(StoredKinds.ServiceNames).GetValueOrDefault(id))),
         };
         var isSame = routes.AreSameAs(Routes);
@@ -164,6 +164,17 @@ internal sealed record RouteTable
                 Serves = true,
             }
             : null;
+
+    /// <summary>Nodes find the services of a service name themselves, by their names.</summary>
+    private static RoutedName? RowOf(ServiceNameRecord? name) => name is null ? null : new RoutedName
+    {
+        Id = name.Id,
+        Spec = name.Spec with { Labels = StringMap.Empty },
+        Namespace = name.Namespace,
+        Address = name.Address,
+        Stack = name.Spec.Labels.GetValueOrDefault(StackLabels.Namespace, ""),
+        CreatedAt = name.Meta.CreatedAt,
+    };
 
     public static RoutedNetwork? RowOf(SwarmNetwork? network) => network is null ? null : new RoutedNetwork
     {

@@ -36,6 +36,7 @@ internal sealed record ServiceRoutes
     /// <summary>Every node forwards the traffic for its published ports and domains.</summary>
     private bool IsPublished { get; init; }
 
+    /// <summary>Builds the rows of the service and its reachable tasks, and collects their networks.</summary>
     /// <param name="before">the routes of an earlier state; unchanged rows keep their objects</param>
     /// <returns>null if there is nothing to send</returns>
     public static ServiceRoutes? Of(StateSnapshot state, ServiceId id, ServiceRoutes? before)

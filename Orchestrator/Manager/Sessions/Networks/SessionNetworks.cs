@@ -47,12 +47,9 @@ internal sealed class SessionNetworks
                 _sent.Enqueue(new SentRoutes(++_number, table.Version));
             else if (_sent.Count == 0)
                 _applied = table.Version;
-            return mustSend
-                ? set with
-                {
-                    Complete = isFirst, AppliesTo = _number - 1, ResultsIn = _number, Self = self.Number,
-                }
-                : null;
+            if (!mustSend)
+                return null;
+            return set with { Complete = isFirst, AppliesTo = _number - 1, ResultsIn = _number, Self = self.Number };
         }
     }
 

@@ -43,26 +43,12 @@ internal sealed class SecretFetcher(DispatchingContext context)
     {
         var secretLimit = _secrets.GetValue(secret, static _ => new(CallsPerSecret));
         var pluginLimit = _plugins.GetOrAdd(secret.Driver!.Name, static _ => new(CallsPerPlugin));
-        await secretLimit.WaitAsync(ct);
-        try
-        {
-            await pluginLimit.WaitAsync(ct);
-            try
-            {
-                var state = context.Store.Current;
-                return state.Task(task) is { } current && NeedsValues(current)
-                    ? await CallAsync(state, current, secret, ct)
-                    : null;
-            }
-            finally
-            {
-                pluginLimit.Release();
-            }
-        }
-        finally
-        {
-            secretLimit.Release();
-        }
+        using var secretPermit = await secretLimit.AcquireAsync(ct);
+        using var pluginPermit = await pluginLimit.AcquireAsync(ct);
+        var state = context.Store.Current;
+        return state.Task(task) is { } current && NeedsValues(current)
+            ? await CallAsync(state, current, secret, ct)
+            : null;
     }
 
     private async Task<ProvidedSecret> CallAsync(

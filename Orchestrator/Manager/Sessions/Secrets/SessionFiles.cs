@@ -20,7 +20,7 @@ internal sealed class SessionFiles(IEnumerable<FileId> known)
     private TaskMap? _tasks;
 
     /// <summary>The file changes to send before the assignments of this state.</summary>
-    /// <param name="knowsDrivers">without driver support, an agent would treat such a secret as empty</param>
+    /// <param name="knowsDrivers">false for version 0.2, which would treat a driver's secret as empty</param>
     public ImmutableArray<TaskFileSet> Next(StateSnapshot state, NodeId node, bool knowsDrivers = false)
     {
         var tasks = state.TasksOn(node);

@@ -9,7 +9,7 @@ internal static class AssignedVolumes
 {
     /// <summary>
     /// Points the mounts at the node's active copies (a copy is a volume's data on one node). The managers rewrite the
-    /// mounts, so that older agents use the right copy too.
+    /// mounts, so that agents of every version use the right copy.
     /// </summary>
     public static Assignment AddTo(Assignment assignment, ServiceTask task, StateSnapshot state)
     {

@@ -16,8 +16,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
 
     private const int MaxBufferedFrames = 6;
 
-    /// <summary>Twice the default of <c>--min-free-disk</c>, so that the history never makes a disk count as full.
-    /// </summary>
+    /// <summary>Twice the default of <c>--min-free-disk</c>: the history must not make a disk count as full.</summary>
     private static readonly FreeSpaceThreshold Reserve = new(10, 2L << 30);
 
     private readonly string _directory;
@@ -143,8 +142,7 @@ internal sealed partial class HistoryStore : IUsageTimelines, IDisposable
                 files.Dispose();
     }
 
-    /// <remarks>A segment may be deleted while it is read. .NET reports a file size limit as an argument error.
-    /// </remarks>
+    /// <remarks>A segment may be deleted during a read. .NET reports a file size limit as an argument error.</remarks>
     private static bool IsDiskError(Exception e) =>
         e is IOException or UnauthorizedAccessException or ObjectDisposedException or ArgumentOutOfRangeException;
 

@@ -14,7 +14,6 @@ internal sealed class TierFiles(string directory, HistoryTier tier) : IDisposabl
 
     public IEnumerable<long> FrameStarts => _segments.Values.SelectMany(segment => segment.FrameStarts);
 
-    /// <summary>The segment that has this frame.</summary>
     public HistorySegment? With(long start) =>
         _segments.TryGetValue(HistoryTier.Floor(start, tier.SegmentSpan), out var segment) && segment.Has(start)
             ? segment

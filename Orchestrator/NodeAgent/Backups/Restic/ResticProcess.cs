@@ -146,19 +146,12 @@ internal sealed class ResticProcess(
         return true;
     }
 
+    /// <returns>0 if the process has just exited</returns>
     private static long Counter(int pid, string name)
     {
-        try
-        {
-            return File.ReadLines($"/proc/{pid}/io").FirstOrDefault(
-                line => line.StartsWith(name, StringComparison.Ordinal)) is { } found
-                ? long.Parse(found.AsSpan(name.Length), CultureInfo.InvariantCulture)
-                : 0;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return 0; // it has just exited
-        }
+        var lines = ProcFiles.TryRead($"/proc/{pid}/io").Split('\n');
+        var found = Array.Find(lines, line => line.StartsWith(name, StringComparison.Ordinal));
+        return found is null ? 0 : long.Parse(found.AsSpan(name.Length), CultureInfo.InvariantCulture);
     }
 
     private async Task StopAsync(ChildProcess process)

@@ -15,6 +15,9 @@ internal static class VolumeFiles
     /// <summary>Covers file systems with coarse timestamps.</summary>
     private static readonly TimeSpan ClockMargin = TimeSpan.FromSeconds(2);
 
+    private static EnumerationOptions WithoutLinks =>
+        new() { RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint };
+
     /// <summary>Flushes the file system. Afterwards, a write to a mapped file updates its timestamp again.</summary>
     public static void Flush(string directory)
     {
@@ -31,11 +34,7 @@ internal static class VolumeFiles
     /// </summary>
     public static void MarkChanged(string directory, DateTimeOffset since, CancellationToken ct)
     {
-        var options = new EnumerationOptions
-        {
-            RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint,
-        };
-        var recent = new FileSystemEnumerable<string>(directory, (ref entry) => entry.ToFullPath(), options)
+        var recent = new FileSystemEnumerable<string>(directory, (ref entry) => entry.ToFullPath(), WithoutLinks)
         {
             ShouldIncludePredicate = (ref entry) =>
             {
@@ -67,12 +66,8 @@ internal static class VolumeFiles
     public static bool WasRecreated(
         string directory, DateTimeOffset since, long byteLimit, long minBytes, CancellationToken ct)
     {
-        var options = new EnumerationOptions
-        {
-            RecurseSubdirectories = true, AttributesToSkip = FileAttributes.ReparsePoint,
-        };
         var entries = new FileSystemEnumerable<(string, bool, long)>(
-            directory, (ref entry) => (entry.ToFullPath(), entry.IsDirectory, entry.Length), options);
+            directory, (ref entry) => (entry.ToFullPath(), entry.IsDirectory, entry.Length), WithoutLinks);
         var (files, bytes, hasNewDirectory) = (0, 0L, false);
         foreach (var (path, isDirectory, length) in entries)
         {

@@ -15,7 +15,6 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy;
 internal sealed class Exchange
 {
     private readonly DefaultHttpContext _http = new();
-    private long _began;
     private long _responded;
 
     public Exchange(ClientConnection connection, ProxyLimits limits, TimeProvider time)
@@ -90,16 +89,16 @@ internal sealed class Exchange
     public bool IsLimited { get; private set; }
 
     /// <summary>The time to the response headers.</summary>
-    public TimeSpan Latency => Time.GetElapsedTime(_began, _responded);
+    public TimeSpan Latency => Time.GetElapsedTime(BeganAt, _responded);
 
-    public TimeSpan Duration => Time.GetElapsedTime(_began);
+    public TimeSpan Duration => Time.GetElapsedTime(BeganAt);
 
-    public long BeganAt => _began;
+    public long BeganAt { get; private set; }
 
     public void Begin(IFeatureCollection features)
     {
         _http.Initialize(features);
-        _began = Time.GetTimestamp();
+        BeganAt = Time.GetTimestamp();
         Client = Connection.Peer;
         IsHttps = Connection.Kind == ListenerKind.Https;
     }

@@ -89,9 +89,17 @@ internal static class GatewayRequests
         return route.Upstream.LimitRate(exchange.Client.Key, exchange.BeganAt);
     }
 
+    /// <summary>
+    /// A client that dialled another port than the gateway's came through NAT or a proxy, which has the standard ports.
+    /// </summary>
     private static LocalReply Redirect(Exchange exchange, ProxyTable table, ReadOnlySpan<char> host, bool toHttps)
     {
-        var port = GatewayAddress.RedirectPort(exchange, table.Placement, toHttps);
+        var port = "";
+        if (table.Placement is { } placement)
+        {
+            var dialled = (uint?)exchange.Http.Request.Host.Port ?? GatewayPlacement.Default.PortOf(exchange.IsHttps);
+            port = dialled == placement.PortOf(exchange.IsHttps) ? placement.UrlPort(toHttps) : "";
+        }
         return LocalReply.Redirect($"{(toHttps ? "https" : "http")}://{host}{port}{exchange.Target}");
     }
 

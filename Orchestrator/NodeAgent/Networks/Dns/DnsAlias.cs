@@ -4,10 +4,8 @@ namespace Orchestrator.NodeAgent.Networks.Dns;
 /// A response whose CNAME records lead out of the cluster. C libraries do not follow them, so the response must also
 /// have the addresses of the last target. Pure.
 /// </summary>
-/// <param name="Room">the maximum size of the response, in bytes</param>
 internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain, int Room)
 {
-    private const int RecordHeaderBytes = 10;
     private const int PointerBits = 0xc0;
 
     /// <summary>The client's query, for the last target instead of its own name.</summary>
@@ -38,9 +36,9 @@ internal sealed record DnsAlias(DnsQuery Query, ImmutableArray<DnsRecord> Chain,
         for (var left = DnsQuery.Number(reply, 6); left > 0; left--)
         {
             at = NameEnd(reply, at);
-            if (at + RecordHeaderBytes > reply.Length)
+            if (at + DnsRecord.HeadBytes > reply.Length)
                 yield break;
-            var (type, start) = (DnsQuery.Number(reply, at), at + RecordHeaderBytes);
+            var (type, start) = (DnsQuery.Number(reply, at), at + DnsRecord.HeadBytes);
             var seconds = Math.Max((DnsQuery.Number(reply, at + 4) << 16) | DnsQuery.Number(reply, at + 6), 0);
             at = start + DnsQuery.Number(reply, at + 8);
             if (at <= reply.Length && type == Query.Type && at - start == (type == DnsReply.AddressType ? 4 : 16))

@@ -19,7 +19,6 @@ internal sealed record DnsQuery
     private const int OptionType = 41;
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
-    /// <summary>The raw message.</summary>
     internal required ReadOnlyMemory<byte> Message { get; init; }
 
     /// <summary>The end offset of the question section, which follows the header.</summary>
@@ -35,7 +34,6 @@ internal sealed record DnsQuery
     /// <summary>The query uses EDNS (RFC 6891), so the reply must too.</summary>
     internal required bool IsExtended { get; init; }
 
-    /// <summary>The maximum size of a UDP reply, in bytes.</summary>
     internal required int Room { get; init; }
 
     internal ReadOnlySpan<byte> Question => Message.Span[HeaderBytes..End];

@@ -40,7 +40,6 @@ internal static class DnsReply
     private static ReadOnlySpan<byte> OptRecord => [0, 0, 41, 0x04, 0xd0, 0, 0, 0, 0, 0, 0];
 
     /// <summary>Includes as many records as fit. A truncated reply has the TC bit, for a retry over TCP.</summary>
-    /// <param name="room">the maximum reply size in bytes</param>
     internal static byte[] Answer(DnsQuery query, IEnumerable<DnsRecord> records, int room)
     {
         var extension = query.IsExtended ? OptRecord : [];
@@ -119,8 +118,6 @@ internal static class DnsReply
     }
 }
 
-/// <summary>A resource record.</summary>
-/// <param name="Seconds">the TTL</param>
 internal sealed record DnsRecord(int Type, int Seconds, byte[] Data)
 {
     /// <summary>Type, class, TTL and data length.</summary>

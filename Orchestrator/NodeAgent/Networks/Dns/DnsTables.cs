@@ -27,20 +27,14 @@ internal static class DnsTables
                 ServiceNames = backends is null ? null : ServiceNameRecords.On(network, view, backends),
             };
 
-        // Older managers do not send these settings.
+        // Version 0.2 managers do not send these settings.
         var prepared = joining.ToDictionary(task => task.Task, task => ClientOf(
             task.Dns?.Nameservers ?? [], task.Networks.Any(joined => joined.Network.ForeignDriver.Length > 0),
             task.IsGuest));
         var ownServices = new OwnServices(view, local);
         foreach (var task in joining)
         {
-            NetworkAddress[] addresses =
-            [
-                .. task.Networks.Select(joined => new NetworkAddress
-                {
-                    Network = joined.Network.Id, Address = joined.Address, Address6 = joined.Address6,
-                }),
-            ];
+            var addresses = task.Addresses.ToArray();
             AddClient(addresses, stack: "", ns: null, task.IsGuest, prepared[task.Task]);
             SetCaller(table, addresses, new("", null, ownServices.Of(task.Service, addresses)));
         }
@@ -203,14 +197,12 @@ internal static class DnsTables
     }
 
     /// <summary>Services and guests may share an alias. Its addresses then change with their tasks.</summary>
-    private static void Merge(Dictionary<string, NamedAddresses> names, string name, NamedAddresses addresses)
-    {
+    private static void Merge(Dictionary<string, NamedAddresses> names, string name, NamedAddresses addresses) =>
         names[name] = names.TryGetValue(name, out var others)
             ? new NamedAddresses(
                 [.. others.V4.Union(addresses.V4)], [.. others.V6.Union(addresses.V6)],
                 IsVirtual: false, others.IsTask && addresses.IsTask, others.IsService || addresses.IsService)
             : addresses;
-    }
 
     /// <summary>The aliases are the short container id, then the host name. Null if that has its default.</summary>
     private static string? HostnameOf(RoutedTask task) => task.Aliases is [.., var name] && name != task.Id.Value

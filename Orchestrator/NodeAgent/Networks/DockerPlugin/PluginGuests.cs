@@ -28,7 +28,7 @@ public sealed record GuestAnswer(string Attachment = "", string Error = "")
         "only service tasks can join this network; create the network with --attachable to allow other containers";
 }
 
-[JsonSerializable(typeof(GuestQuestion))]
+[JsonSerializable(typeof(GuestQuestion), TypeInfoPropertyName = "Request")]
 [JsonSerializable(typeof(GuestAnswer))]
 public sealed partial class GuestJson : JsonSerializerContext;
 
@@ -85,7 +85,7 @@ internal sealed class PluginGuests(string socket, HelperWork work, TimeProvider 
         {
             await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), linked.Token);
             await using var stream = new NetworkStream(connection);
-            var payload = JsonSerializer.SerializeToUtf8Bytes(request, GuestJson.Default.GuestQuestion);
+            var payload = JsonSerializer.SerializeToUtf8Bytes(request, GuestJson.Default.Request);
             await stream.WriteAsync((byte[])[.. payload, (byte)'\n'], linked.Token);
             using var reader = new StreamReader(stream);
             var response = await reader.ReadLineAsync(linked.Token) ?? throw new IOException("no response");

@@ -78,9 +78,7 @@ internal sealed class HostForwarding(NetworkPrograms programs, NodeNetworkSettin
         await ShellAsync($"grep -slx 1 ipv{family.Version}/conf/*/{family.DeviceSysctl} | cut -d/ -f3", ct),
         await ShellAsync(ListBridges(family) + " | sed -E '/^(docker.*|br-[0-9a-f]{12})$/d'", ct));
 
-    /// <summary>
-    /// A command that lists the bridges with an address of the family. <c>ip -6 addr</c> cannot filter by type.
-    /// </summary>
+    /// <summary>Lists the bridges with an address of the family. <c>ip -6 addr</c> cannot filter by type.</summary>
     private static string ListBridges(Family family) => $"""
         ip -br link show type bridge | while read -r name _; do
           [ -z "$(ip -{family.Version} -o addr show dev "$name" scope global)" ] || echo "$name"

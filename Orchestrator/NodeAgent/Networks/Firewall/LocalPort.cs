@@ -33,9 +33,7 @@ internal sealed record LocalPort(LocalPortKey Key, IPAddress? Entry4, IPAddress?
 }
 
 /// <summary>All host ports that are forwarded to local tasks.</summary>
-/// <param name="Entries">
-/// the router address for each explicitly bound host address; NAT loses a packet's original destination
-/// </param>
+/// <param name="Entries">the router address for each bound host address; NAT loses the original destination</param>
 /// <param name="Unfit">the ports for which no router address was left</param>
 internal sealed record LocalPortPlan(
     ImmutableArray<LocalPort> Ports,
@@ -67,8 +65,7 @@ internal sealed record LocalPortPlan(
             : [IPAddress.Parse(OverlayAddresses.Router4), IPAddress.Parse(OverlayAddresses.Router6)];
         return new LocalPort(key, Of(AddressFamily.InterNetwork), Of(AddressFamily.InterNetworkV6), port.Target)
         {
-            Addresses = [.. task.Addresses.SelectMany(at => new[] { at.Address, at.Address6 })
-                .Select(text => IPAddress.TryParse(text, out var own) ? own : null).OfType<IPAddress>()],
+            Addresses = [.. task.Addresses.SelectMany(RouterState.IpsOf)],
         };
 
         IPAddress? Of(AddressFamily family) => own.FirstOrDefault(entry => entry.AddressFamily == family);

@@ -121,14 +121,10 @@ internal sealed class SocketTable
     internal static SocketTable Read()
     {
         var table = new SocketTable();
-        foreach (var (protocol, file) in new[]
+        foreach (var protocol in new[] { PortProtocol.Tcp, PortProtocol.Udp })
         {
-            (PortProtocol.Tcp, "tcp"), (PortProtocol.Tcp, "tcp6"),
-            (PortProtocol.Udp, "udp"), (PortProtocol.Udp, "udp6"),
-        })
-        {
-            var path = $"/proc/thread-self/net/{file}";
-            if (File.Exists(path))
+            var ipv4 = $"/proc/thread-self/net/{ProtocolName.Of(protocol)}";
+            foreach (var path in new[] { ipv4, ipv4 + "6" }.Where(File.Exists))
                 table.Add(protocol, File.ReadLines(path));
         }
         return table;
@@ -157,8 +153,7 @@ internal sealed class SocketTable
     {
         var address = new IPAddress(hex.Chunk(8).SelectMany(word =>
             BitConverter.GetBytes(uint.Parse(word, NumberStyles.HexNumber, CultureInfo.InvariantCulture))).ToArray());
-        if (address.IsIPv4MappedToIPv6)
-            address = address.MapToIPv4();
+        address = ClientAddress.Plain(address);
         return address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;
     }
 

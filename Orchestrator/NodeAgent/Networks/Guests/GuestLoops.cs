@@ -20,7 +20,6 @@ internal sealed class GuestLoops
         _repair = new AttachmentRepair(agent, known);
     }
 
-    /// <summary>Wakes the loops after a network update from the managers.</summary>
     public void Look()
     {
         _server.Look();

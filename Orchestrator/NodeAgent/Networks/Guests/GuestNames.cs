@@ -21,7 +21,6 @@ internal sealed partial class GuestNames(AgentContext agent, GuestDesk attacher,
     private readonly Signal _changed = new(agent.Clock);
     private volatile ImmutableSortedDictionary<string, RoutedTask>? _seen;
 
-    /// <summary>Call after a network update from the managers.</summary>
     public void Look()
     {
         if (!ReferenceEquals(known.Told?.Guests, _seen))

@@ -18,7 +18,6 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk attacher
     private readonly ILogger _log = agent.Loggers.For("Agents.Guests.GuestServer");
     private readonly Signal _changed = new(agent.Clock);
 
-    /// <summary>Call when the networks have changed.</summary>
     public void Look() => _changed.Set();
 
     /// <summary>Runs until cancelled. The socket is created only once an attachable network exists.</summary>
@@ -99,7 +98,7 @@ internal sealed partial class GuestServer(AgentContext agent, GuestDesk attacher
                 return null;
             length += read;
             if (buffer.AsSpan(0, length).IndexOf((byte)'\n') is >= 0 and var end)
-                return JsonSerializer.Deserialize(buffer.AsSpan(0, end), GuestJson.Default.GuestQuestion);
+                return JsonSerializer.Deserialize(buffer.AsSpan(0, end), GuestJson.Default.Request);
         }
         return null;
     }

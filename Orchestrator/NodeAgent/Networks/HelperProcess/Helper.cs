@@ -77,8 +77,7 @@ public sealed class Helper
         var namespaces = new ClientNamespaces(_options.NamesFile);
         var dns = new DnsServer(
             sender => DnsOrigin.Of(names.Current, sender, namespaces.Find), upstreams, _work, chance, _time);
-        using var connector = new Connector(
-            new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
+        using var connector = new Connector(new NetworkPrograms(_time), _options.Router, Environment.ProcessId);
         using (var datagrams = HelperSockets.OpenNames(_options.Router, SocketType.Dgram))
         using (var streams = HelperSockets.OpenNames(_options.Router, SocketType.Stream))
         using (var plugin = _options.Plugin.Length > 0 ? HelperSockets.OpenPlugin(_options.Plugin) : null)

@@ -22,7 +22,8 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
     /// <exception cref="NetworkException">the helper fails to start</exception>
     public async Task EnsureAsync(CancellationToken ct)
     {
-        var kind = Kind();
+        // A recreated router has a new inode, and needs new sockets.
+        var kind = $"{StableHash.Of($"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}"):x16}";
         if (HelperRecord.Load(options.RecordFile) is { Lives: true } record && record.Kind == kind
             && (options.Plugin.Length == 0 || File.Exists(options.Plugin)))
             return;
@@ -54,12 +55,5 @@ public sealed class HelperLauncher(HelperOptions options, string binary, TimePro
                 DetachedProgram.Kill(helper.Pid);
             await Task.Delay(PollInterval, time, CancellationToken.None);
         }
-    }
-
-    /// <summary>A hash of the helper's setup. A recreated router has a new inode, and needs new sockets.</summary>
-    private string Kind()
-    {
-        var parts = $"{FileStamp.Of(binary)} {FileStamp.Of(options.Router)?.Inode} {options}";
-        return StableHash.Of(parts).ToString("x16");
     }
 }

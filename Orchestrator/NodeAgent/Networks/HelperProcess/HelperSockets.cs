@@ -13,7 +13,6 @@ internal static class HelperSockets
     private const int SocketLevel = 1;
     private const int ReusePort = 15;
 
-    /// <summary>Opens a DNS socket in the router's network namespace.</summary>
     /// <exception cref="NetworkException">the socket cannot be opened</exception>
     internal static Socket OpenNames(string router, SocketType type)
     {

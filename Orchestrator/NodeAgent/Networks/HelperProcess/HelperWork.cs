@@ -18,17 +18,10 @@ internal sealed class HelperWork(HelperLog log)
         _ = EndAsync(task);
     }
 
-    /// <summary>Completes when no request is in flight.</summary>
-    internal async Task IdleAsync(CancellationToken ct)
+    internal Task IdleAsync(CancellationToken ct)
     {
-        Task idle;
         lock (_lock)
-        {
-            if (Count == 0)
-                return;
-            idle = _idle.Task;
-        }
-        await idle.WaitAsync(ct);
+            return Count == 0 ? Task.CompletedTask : _idle.Task.WaitAsync(ct);
     }
 
     private async Task EndAsync(Task task)

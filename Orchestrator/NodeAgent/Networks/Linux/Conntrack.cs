@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Orchestrator.NodeAgent.Networks.Linux;
 
-/// <summary>The connection tracking table of a network namespace.</summary>
+/// <summary>A namespace's connection tracking table. Kernel errors throw <see cref="NetworkException"/>.</summary>
 /// <param name="space">the path of the network namespace; empty for the current one</param>
 internal sealed class Conntrack(NetworkPrograms programs, string space)
 {
@@ -18,7 +18,6 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
     ];
 
     /// <summary>Deletes these entries, but none that has replaced one of them since it was listed.</summary>
-    /// <exception cref="NetworkException">the kernel refuses</exception>
     internal async Task DeleteAsync(string family, IReadOnlyCollection<Flow> flows, CancellationToken ct)
     {
         if (flows.Count == 0)
@@ -33,7 +32,6 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
     }
 
     /// <summary>Deletes those of the TCP entries that are still in <c>SYN_SENT</c>.</summary>
-    /// <exception cref="NetworkException">the kernel refuses</exception>
     internal void DeleteUnanswered(IEnumerable<Flow> flows)
     {
         using var socket = new ConntrackSocket(space);
@@ -43,7 +41,6 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
     }
 
     /// <returns>the TCP connections that are established, or that only the client has closed</returns>
-    /// <exception cref="NetworkException">the kernel refuses</exception>
     internal Flow[] AwaitingServer(Flow[] flows)
     {
         if (flows.Length == 0)
@@ -53,7 +50,6 @@ internal sealed class Conntrack(NetworkPrograms programs, string space)
             || (flow.State is "FIN_WAIT" or "CLOSE_WAIT" && socket.HasClientClosedFirst(flow)));
     }
 
-    /// <exception cref="NetworkException">the kernel refuses</exception>
     internal void SetMark(IEnumerable<Flow> flows, uint mark)
     {
         using var socket = new ConntrackSocket(space);

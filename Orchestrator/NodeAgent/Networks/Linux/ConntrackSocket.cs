@@ -9,7 +9,7 @@ namespace Orchestrator.NodeAgent.Networks.Linux;
 /// <c>conntrack -D</c> lists the table and then deletes each match by its original tuple. A client that reuses its port
 /// in between has a new entry with that tuple, so the program cuts a live connection to another server. The entry's id
 /// is no safeguard, because it is a hash of that tuple and of a memory address that the kernel reuses. Only the reply
-/// tuple contains the server.
+/// tuple contains the server. Kernel errors throw <see cref="NetworkException"/>.
 /// </remarks>
 /// <param name="space">the path of the network namespace; empty for the current one</param>
 internal sealed class ConntrackSocket(string space) : IDisposable
@@ -56,15 +56,12 @@ internal sealed class ConntrackSocket(string space) : IDisposable
     private readonly byte[] _response = new byte[8192];
 
     /// <summary>Does nothing if the entry no longer exists.</summary>
-    /// <exception cref="NetworkException">the kernel refuses</exception>
     internal void Delete(Flow flow) => Send(DeleteMessage, Request | Acknowledge, flow);
 
     /// <returns>whether the entry exists and is in the TCP state <c>SYN_SENT</c></returns>
-    /// <exception cref="NetworkException">the kernel refuses</exception>
     internal bool IsUnanswered(Flow flow) => ReadTcp(flow, TcpState) is [SynSent];
 
     /// <returns>whether the entry exists and its first FIN came from the client</returns>
-    /// <exception cref="NetworkException">the kernel refuses</exception>
     internal bool HasClientClosedFirst(Flow flow) =>
         ReadTcp(flow, OriginalTcpFlags) is [var flags, ..] && (flags & CloseInitiator) != 0;
 

@@ -6,8 +6,9 @@ using Orchestrator.NodeAgent.Networks.Routing;
 namespace Orchestrator.NodeAgent.Networks.Policies;
 
 /// <summary>
-/// Creates, changes and deletes the <see cref="ShapingDevices"/> of local tasks, and redirects existing interfaces.
-/// <see cref="Connector"/> redirects new interfaces. Used by one caller at a time.
+/// Limits the bandwidth of local tasks. Each limited direction has an <c>ifb</c> device with a token bucket (see
+/// <see cref="ShapingDevices"/>), to which the task's interfaces redirect their packets. <see cref="Connector"/>
+/// redirects new interfaces, and this class the existing ones. Used by one caller at a time.
 /// </summary>
 /// <param name="router">path of the router's network namespace</param>
 internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
@@ -38,6 +39,7 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
     /// <summary>Discards the cached state, because the router may have been recreated.</summary>
     internal void Forget() => _buckets = null;
 
+    /// <summary>Creates missing devices, sets changed buckets, redirects interfaces, deletes unused devices.</summary>
     /// <param name="local">the addresses of each task of this node, whether it is limited or not</param>
     /// <exception cref="NetworkException">the limits may not be in force; the next call starts over</exception>
     internal async Task ApplyAsync(
@@ -51,11 +53,9 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
         if (wanted.Count > 0)
             await RequireSupportAsync(ct);
 
-        var owners = new Dictionary<IPAddress, ShapingDevices>();
-        foreach (var addresses in tasks.Select(task => task.Addresses.ToArray()).Concat(local))
-            foreach (var address in addresses)
-                owners.TryAdd(address, ShapingDevices.Of(addresses));
+        var owners = DevicesByAddress(tasks, local);
         var links = await ListAsync(ct);
+        // The interface of a former task may still redirect to its devices, so those stay for now.
         var inUse = links.Interfaces.Values.Where(address => !owners.ContainsKey(address))
             .Select(address => ShapingDevices.Of([address])).ToHashSet();
         var unwanted = links.Devices.Except(wanted.Keys)
@@ -85,6 +85,16 @@ internal sealed class BandwidthShaper(NetworkPrograms programs, string router)
                 if (owners.TryGetValue(address, out var devices) && changed.Contains(devices))
                     await RedirectOneAsync(link, devices.Redirect(link, wanted.ContainsKey), ct);
         }
+    }
+
+    private static Dictionary<IPAddress, ShapingDevices> DevicesByAddress(
+        ImmutableArray<PolicedTask> tasks, IEnumerable<IPAddress[]> local)
+    {
+        var devices = new Dictionary<IPAddress, ShapingDevices>();
+        foreach (var addresses in tasks.Select(task => task.Addresses.ToArray()).Concat(local))
+            foreach (var address in addresses)
+                devices.TryAdd(address, ShapingDevices.Of(addresses));
+        return devices;
     }
 
     private static Dictionary<string, string> BucketsOf(ImmutableArray<PolicedTask> tasks, int mtu)

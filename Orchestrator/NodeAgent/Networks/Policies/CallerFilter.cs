@@ -14,7 +14,6 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
 {
     private const string Table = "inet sn_policy";
     private const string RemoveTable = $"add table {Table}\ndelete table {Table}\n";
-    private const int ElementsPerLine = 1000;
 
     /// <summary>
     /// Clients of published ports have a mark (see <see cref="RouterRules"/>). Proxies on other nodes have link-local
@@ -94,8 +93,9 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
         // The sets of a former chain are deleted with their elements, which packets in that chain still need.
         var former = services.Except(Services).ToArray();
         var formerSets = former.SelectMany(SetsOf).ToHashSet();
-        Append(text, "delete", elements.Except(Elements).Where(element => !formerSets.Contains(element.Set)));
-        Append(text, "add", Elements.Except(elements));
+        RouterChange.AddElements(
+            text, "delete", elements.Except(Elements).Where(element => !formerSets.Contains(element.Set)));
+        RouterChange.AddElements(text, "add", Elements.Except(elements));
         foreach (var id in former)
             text.Append($"flush chain {Table} to_{id}\ndelete chain {Table} to_{id}\n")
                 .AppendJoin("", SetsOf(id).Select(set => $"delete set {set}\n"));
@@ -130,13 +130,4 @@ internal sealed record CallerFilter(SortedSet<string> Services, SortedSet<RuleEl
         }
 
         """;
-
-    private static void Append(StringBuilder text, string verb, IEnumerable<RuleElement> elements)
-    {
-        foreach (var set in elements.GroupBy(element => element.Set))
-            foreach (var line in set.Chunk(ElementsPerLine))
-                text.Append($"{verb} element {set.Key} {{ ")
-                    .AppendJoin(", ", line.Select(element => verb == "add" ? $"{element}" : element.Key))
-                    .Append(" }\n");
-    }
 }

@@ -38,8 +38,7 @@ internal sealed record PolicedTask(
         return [.. tasks, .. unlisted.Where(task => task.Addresses.All(taken.Add))];
     }
 
-    internal static IEnumerable<IPAddress> AddressesOf(RoutedTask task) =>
-        task.Addresses.SelectMany(address => Parse(address.Address, address.Address6));
+    internal static IEnumerable<IPAddress> AddressesOf(RoutedTask task) => task.Addresses.SelectMany(RouterState.IpsOf);
 
     /// <summary>
     /// After a reboot without managers, the saved view may be older than a task. Its service is then unknown, so the
@@ -49,11 +48,6 @@ internal sealed record PolicedTask(
         view.Services.Values.Where(service => service.Policy is { RestrictsCallers: true })
             .SelectMany(service => service.Endpoints)
             .Any(endpoint => task.Networks.Any(joined => joined.Network.Id == endpoint.Network))
-            ? new PolicedTask(
-                task.Task, Unlisted, [.. task.Networks.SelectMany(joined => Parse(joined.Address, joined.Address6))],
-                DenyAll)
+            ? new PolicedTask(task.Task, Unlisted, [.. task.Addresses.SelectMany(RouterState.IpsOf)], DenyAll)
             : null;
-
-    private static IEnumerable<IPAddress> Parse(params string[] texts) =>
-        texts.Select(text => IPAddress.TryParse(text, out var address) ? address : null).OfType<IPAddress>();
 }

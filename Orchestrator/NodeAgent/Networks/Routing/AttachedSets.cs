@@ -12,10 +12,6 @@ internal sealed class AttachedSets
     private readonly Dictionary<string, string> _chains = new(StringComparer.Ordinal);
     private readonly HashSet<OwnAddress> _own = [];
 
-    private AttachedSets()
-    {
-    }
-
     /// <summary>A map of interfaces to the chains of their networks, and the sets of their addresses.</summary>
     internal static ImmutableArray<string> Names { get; } = [From, "own4", "own6"];
 
@@ -70,8 +66,7 @@ internal sealed class AttachedSets
     private void Add(JsonElement element)
     {
         if (element.ValueKind == JsonValueKind.Array)
-            _chains[element[0].GetString()!] =
-                element[1].GetProperty("jump").GetProperty("target").GetString()!;
+            _chains[element[0].GetString()!] = element[1].GetProperty("jump").GetProperty("target").GetString()!;
         else
         {
             var pair = element.GetProperty("concat");

@@ -11,9 +11,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <param name="resetDelay">see <see cref="NodeNetworkSettings.ResetDelay"/></param>
 internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSpan resetDelay, TimeProvider time)
 {
-    /// <summary>
-    /// A SYN that is unanswered for this long was lost. Deleting its entry earlier could break a handshake.
-    /// </summary>
+    /// <summary>A SYN unanswered for this long was lost. Deleting its entry earlier could break a handshake.</summary>
     private static readonly TimeSpan HandshakeTime = TimeSpan.FromMilliseconds(200);
 
     private const string Unanswered = "SYN_SENT";
@@ -34,9 +32,7 @@ internal sealed class ClientFlows(NetworkPrograms programs, string netns, TimeSp
     /// <param name="family"><c>ipv4</c> or <c>ipv6</c></param>
     /// <param name="leaving">tasks that still run</param>
     /// <param name="isGone">whether the connection's task is removed; its entry is then deleted, after a reset</param>
-    /// <param name="redirected">
-    /// addresses of removed tasks, whose node may have redirected their clients to another task
-    /// </param>
+    /// <param name="redirected">addresses of removed tasks, whose node may have redirected their clients</param>
     /// <returns>those of <paramref name="redirected"/> that have open connections, which are kept</returns>
     /// <exception cref="NetworkException">the connections cannot be listed</exception>
     internal async Task<IReadOnlySet<IPAddress>> EndAsync(

@@ -108,23 +108,16 @@ public sealed class Connector(NetworkPrograms programs, string router, int host)
     private async Task RepairNextAsync()
     {
         await Task.Yield(); // lets the caller store this task first
-        await _repairing.WaitAsync();
-        try
-        {
-            lock (_lock)
-                _next = null;
+        using var permit = await _repairing.AcquireAsync(CancellationToken.None);
+        lock (_lock)
+            _next = null;
 
-            // List the sets first: a join creates its interface before it adds set elements.
-            var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListAsync(set, CancellationToken.None)));
-            var links = await LinksAsync(CancellationToken.None);
-            var changes = AttachedSets.Read(sets).Changes(links);
-            if (changes.Length > 0)
-                await programs.RunAsync(router, Nft, changes, CancellationToken.None);
-        }
-        finally
-        {
-            _repairing.Release();
-        }
+        // List the sets first: a join creates its interface before it adds set elements.
+        var sets = await Task.WhenAll(AttachedSets.Names.Select(set => ListAsync(set, CancellationToken.None)));
+        var links = await LinksAsync(CancellationToken.None);
+        var changes = AttachedSets.Read(sets).Changes(links);
+        if (changes.Length > 0)
+            await programs.RunAsync(router, Nft, changes, CancellationToken.None);
     }
 
     /// <summary>Completes a partially created pair, or recreates it if that fails.</summary>

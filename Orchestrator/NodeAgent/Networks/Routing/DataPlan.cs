@@ -13,8 +13,7 @@ internal static class DataPlan
     /// <summary>WireGuard's overhead in bytes, with IPv6 outer addresses.</summary>
     internal const int Overhead = 80;
 
-    internal static bool Encrypts(NetworkView view) =>
-        view.Nodes.TryGetValue(view.Self, out var self) && HasKey(self);
+    internal static bool Encrypts(NetworkView view) => view.Nodes.TryGetValue(view.Self, out var self) && HasKey(self);
 
     /// <summary>This node's VXLAN port.</summary>
     internal static int PortOf(NetworkView view) => Encrypts(view) ? view.DataPort + 1 : view.DataPort;

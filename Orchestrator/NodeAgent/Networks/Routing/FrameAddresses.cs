@@ -41,7 +41,7 @@ internal static class FrameAddresses
         + "action mirred ingress redirect dev vx0\n";
 
     /// <summary>
-    /// Deletes the egress chain of older releases. It must share a transaction with the first elements of
+    /// Deletes the egress chain of version 0.3 and earlier. It must share a transaction with the first elements of
     /// <c>mac_of</c>. Until then both chains run, which is harmless.
     /// </summary>
     internal const string RemoveEgressChain = "add table netdev sn\ndelete table netdev sn\n";

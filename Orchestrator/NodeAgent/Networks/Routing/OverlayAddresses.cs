@@ -20,7 +20,6 @@ internal static class OverlayAddresses
     internal const string Entries4 = "169.254.77.64/26";
     internal const string Entries6 = "fd77::1:0/112";
 
-    /// <summary>The address of the DNS server.</summary>
     internal const string Names = "169.254.77.53";
 
     /// <summary>A placeholder next hop for a client's entry node. The real MAC is set when the frame leaves.</summary>
@@ -44,7 +43,7 @@ internal static class OverlayAddresses
     /// <summary>The source MAC of frames that a node forwards for external clients.</summary>
     internal static string ClientMac(int node) => $"02:73:6e:80:{node >> 8:x2}:{node & 255:x2}";
 
-    /// <summary>The source MAC of its tasks' calls to published ports. Older routers set no mark for it.</summary>
+    /// <summary>The source MAC of its tasks' calls to published ports. Version 0.2 sets no mark for it.</summary>
     internal static string CallerMac(int node) => $"02:73:6e:40:{node >> 8:x2}:{node & 255:x2}";
 
     /// <summary>The length of the prefix that contains all nodes' <see cref="Hop4"/> addresses.</summary>

@@ -29,9 +29,7 @@ internal static class Rotation
             + Map(targets.Count, at => targets[(start + at) % targets.Count]);
     }
 
-    /// <summary>
-    /// Rendezvous hashing by client address. Adding or removing a task moves only that task's clients.
-    /// </summary>
+    /// <summary>Rendezvous hashing by client address. Adding or removing a task moves only its own clients.</summary>
     /// <param name="family"><c>ip</c> or <c>ip6</c></param>
     /// <param name="suffix">follows each target without affecting the choice</param>
     internal static string BySource(IReadOnlyList<string> targets, string family, string suffix = "")

@@ -36,9 +36,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
 
         """;
 
-    /// <summary>
-    /// <c>tcp_migrate_req</c> moves pending connections from an exiting <see cref="Helper"/> to its replacement.
-    /// </summary>
+    /// <summary><c>tcp_migrate_req</c> moves pending connections from an exiting helper to its replacement.</summary>
     private const string RouterSettings = """
         net/ipv4/tcp_migrate_req 1
         net/ipv4/ip_forward 1
@@ -192,8 +190,7 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
         .Contains("\nup0\t00000000\t", StringComparison.Ordinal);
 
     /// <summary>Also true if the owner's data directory is gone, because that daemon will not return.</summary>
-    private bool IsOurs(string? owner) =>
-        owner is null || owner == settings.DataDirectory || !Directory.Exists(owner);
+    private bool IsOurs(string? owner) => owner is null || owner == settings.DataDirectory || !Directory.Exists(owner);
 
     /// <summary>Idempotent. <see cref="Uplink"/> adds the addresses and routes that depend on the host.</summary>
     private async Task ConfigureAsync(CancellationToken ct)
@@ -268,7 +265,6 @@ internal sealed class Router(NetworkPrograms programs, NodeNetworkSettings setti
     private sealed record Device(string Alias, bool IsUp);
 }
 
-/// <summary>The observed state of a router.</summary>
 /// <param name="Stands">the router exists, with everything that was connected to it</param>
 /// <param name="IsUp">its interface to the host is up</param>
 /// <param name="Link">its <see cref="DataLink"/>; empty if incomplete; null if missing</param>

@@ -7,9 +7,7 @@ namespace Orchestrator.NodeAgent.Networks.Routing;
 /// <param name="Links">for <c>ip -batch</c>: addresses that connections may soon go to</param>
 /// <param name="Rules">for <c>nft -f</c>: one transaction</param>
 /// <param name="Leftovers">for <c>ip -force -batch</c>: removes unused entries, some of which may be gone</param>
-/// <param name="FormerNetworks">
-/// chains of removed networks, which can be deleted once no interface uses them
-/// </param>
+/// <param name="FormerNetworks">chains of removed networks, which can be deleted once no interface uses them</param>
 internal sealed record RouterChange(
     string Forwarding, string Links, string Rules, string Leftovers, ImmutableArray<string> FormerNetworks)
 {
@@ -67,7 +65,7 @@ internal sealed record RouterChange(
             text.Append($"add rule inet sn {name} {rule}\n");
     }
 
-    private static void AddElements(StringBuilder text, string verb, IEnumerable<RuleElement> elements)
+    internal static void AddElements(StringBuilder text, string verb, IEnumerable<RuleElement> elements)
     {
         foreach (var set in elements.GroupBy(element => element.Set))
             foreach (var chunk in set.Chunk(ElementsPerLine))

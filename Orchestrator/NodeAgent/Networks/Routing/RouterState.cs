@@ -18,9 +18,6 @@ internal sealed record RouterState(
     SortedDictionary<string, LinkEntry> Links,
     SortedDictionary<string, LinkEntry> Forwarding)
 {
-    private static RouterState New() => new(
-        new(StringComparer.Ordinal), new(RuleElement.Order), new(StringComparer.Ordinal), new(StringComparer.Ordinal));
-
     /// <param name="networks">the networks of this node's tasks</param>
     /// <param name="published">host ports that are forwarded to this node's tasks</param>
     /// <param name="hasIpv6">the kernel supports IPv6 routes</param>
@@ -29,11 +26,12 @@ internal sealed record RouterState(
         NetworkView view, IEnumerable<RoutedNetwork> networks, ImmutableArray<LocalPort> published, bool hasIpv6,
         MeshDiversion? mesh = null)
     {
-        var state = New();
+        var state = new RouterState(
+            new(StringComparer.Ordinal), new(RuleElement.Order), new(StringComparer.Ordinal),
+            new(StringComparer.Ordinal));
         foreach (var node in view.Nodes.Values)
             state.AddNode(node, view);
-        var local = networks.Where(network => network.ForeignDriver.Length == 0)
-            .ToDictionary(network => network.Id);
+        var local = networks.Where(network => network.ForeignDriver.Length == 0).ToDictionary(network => network.Id);
         foreach (var network in local.Values)
             state.AddNetwork(network);
         foreach (var task in view.Tasks.Values.Where(task => task.Node != view.Self && task.Node > 0))
@@ -119,15 +117,14 @@ internal sealed record RouterState(
 
     private void AddRoutes(RoutedTask task)
     {
-        foreach (var text in task.Addresses.SelectMany(address => new[] { address.Address, address.Address6 }))
-            if (Ip(text) is { } address)
-            {
-                var hop = Family(address) == 4 ? OverlayAddresses.Hop4(task.Node) : OverlayAddresses.Hop6(task.Node);
-                var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
+        foreach (var address in task.Addresses.SelectMany(IpsOf))
+        {
+            var hop = Family(address) == 4 ? OverlayAddresses.Hop4(task.Node) : OverlayAddresses.Hop6(task.Node);
+            var route = $"{address}/{(Family(address) == 4 ? 32 : 128)} via {hop} dev vx0";
 
-                // The delete names the next hop, because a local interface may have the address by then.
-                Links[$"route {address}"] = new LinkEntry($"route replace {route} onlink", $"route del {route}", hop);
-            }
+            // The delete names the next hop, because a local interface may have the address by then.
+            Links[$"route {address}"] = new LinkEntry($"route replace {route} onlink", $"route del {route}", hop);
+        }
     }
 
     private void AddService(
@@ -284,8 +281,7 @@ internal sealed record RouterState(
         }
     }
 
-    private static string Translation(
-        string[] targets, int family, string protocol, bool bySource, string node)
+    private static string Translation(string[] targets, int family, string protocol, bool bySource, string node)
     {
         var ip = family == 4 ? "ip" : "ip6";
         var to = bySource ? Rotation.BySource(targets, ip) : Rotation.RoundRobin(targets, node);
@@ -312,7 +308,7 @@ internal sealed record RouterState(
     /// <summary>The addresses at which the task receives traffic from published ports.</summary>
     private static IEnumerable<IPAddress> EntriesOf(RoutedTask task) => task.Addresses.Take(1).SelectMany(IpsOf);
 
-    private static IEnumerable<IPAddress> IpsOf(NetworkAddress address) =>
+    internal static IEnumerable<IPAddress> IpsOf(NetworkAddress address) =>
         new[] { Ip(address.Address), Ip(address.Address6) }.OfType<IPAddress>();
 
     private static IPAddress? Ip(string text) => IPAddress.TryParse(text, out var address) ? address : null;

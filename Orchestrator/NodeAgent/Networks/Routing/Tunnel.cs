@@ -40,7 +40,6 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
     /// <summary>Configures the tunnel for the current nodes.</summary>
     /// <param name="local">this node's address for the traffic between nodes</param>
     /// <param name="mtu">the underlay MTU</param>
-    /// <param name="devices">the host's devices</param>
     internal async Task ApplyAsync(
         NetworkView view, IPAddress local, int mtu, ImmutableArray<HostDevice> devices, CancellationToken ct)
     {
@@ -79,7 +78,7 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             "", ct);
     }
 
-    /// <summary>Removes an earlier release's address and routes. The router must no longer send to them.</summary>
+    /// <summary>Removes the address and routes of version 0.3. The router must no longer send to them.</summary>
     internal async Task RemoveLegacyAsync(CancellationToken ct)
     {
         if (_legacy is null)
@@ -97,15 +96,9 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
             await programs.RunAsync(settings.HostNetns, ["ip", "link", "del", settings.TunnelDevice], "", ct);
         await programs.RunAsync(
             settings.HostNetns, Nft, $"add table {TunnelAddresses.Table}\ndelete table {TunnelAddresses.Table}\n", ct);
-        await RemoveRuleAsync(AddressFamily.InterNetwork, ct);
-        if (settings.HasIpv6)
-            await RemoveRuleAsync(AddressFamily.InterNetworkV6, ct);
-    }
-
-    private async Task RemoveRuleAsync(AddressFamily family, CancellationToken ct)
-    {
-        if (await HasRuleAsync(family, ct))
-            await IpAsync(family, $"rule del {Rule}", ct);
+        foreach (var family in new[] { AddressFamily.InterNetwork, AddressFamily.InterNetworkV6 })
+            if ((family == AddressFamily.InterNetwork || settings.HasIpv6) && await HasRuleAsync(family, ct))
+                await IpAsync(family, $"rule del {Rule}", ct);
     }
 
     private async Task<bool> HasRuleAsync(AddressFamily family, CancellationToken ct) =>
@@ -117,16 +110,11 @@ internal sealed class Tunnel(NetworkPrograms programs, NodeNetworkSettings setti
 
     private async Task CreateAsync(CancellationToken ct)
     {
-        if (settings.WireGuardProgram.Length == 0)
-            await programs.RunAsync(
-                settings.HostNetns, ["ip", "link", "add", settings.TunnelDevice, "type", "wireguard"], "", ct);
-        else
-            await programs.RunAsync(
-                settings.HostNetns,
-                [
-                    "sh", "-c", "exec \"$0\" \"$1\" </dev/null >/dev/null 2>&1",
-                    settings.WireGuardProgram, settings.TunnelDevice,
-                ], "", ct);
+        var (program, device) = (settings.WireGuardProgram, settings.TunnelDevice);
+        ImmutableArray<string> command = program.Length == 0
+            ? ["ip", "link", "add", device, "type", "wireguard"]
+            : ["sh", "-c", "exec \"$0\" \"$1\" </dev/null >/dev/null 2>&1", program, device];
+        await programs.RunAsync(settings.HostNetns, command, "", ct);
     }
 
     /// <summary>Tests for support in a temporary namespace.</summary>

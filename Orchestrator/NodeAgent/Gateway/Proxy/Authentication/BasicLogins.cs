@@ -23,13 +23,10 @@ internal sealed class BasicLogins
 
     public BasicLogins(string file)
     {
-        Text = file;
         foreach (var line in file.Split('\n', StringSplitOptions.TrimEntries))
             if (line is [not '#', ..] && line.Split(':') is [var user, var hash, ..])
                 _hashes.TryAdd(Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(user)), hash);
     }
-
-    public string Text { get; }
 
     /// <returns>null if the request is to be forwarded</returns>
     public async ValueTask<LocalReply?> AuthenticateAsync(Exchange exchange)

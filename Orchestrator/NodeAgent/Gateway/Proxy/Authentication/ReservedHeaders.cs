@@ -37,7 +37,7 @@ internal sealed class ReservedHeaders
         _names.ExceptWith(["Authorization", "Proxy-Authorization", "Cookie", "Host"]);
     }
 
-    /// <summary>Normalizes a name: CGI-style servers treat underscores as hyphens, and PHP also dots.</summary>
+    /// <summary>CGI-style servers treat underscores as hyphens, and PHP also dots.</summary>
     public static string Plain(string name) => name.Replace('_', '-').Replace('.', '-');
 
     public void RemoveFrom(IHeaderDictionary headers)

@@ -7,7 +7,7 @@ internal sealed class RemoteClient
 {
     public RemoteClient(IPAddress address)
     {
-        Address = Plain(address);
+        Address = ClientAddress.Plain(address);
         Text = Address.ToString();
     }
 
@@ -23,7 +23,4 @@ internal sealed class RemoteClient
     /// <param name="text">an address, with or without a port</param>
     public static RemoteClient? Parse(ReadOnlySpan<char> text) =>
         IPEndPoint.TryParse(text, out var endpoint) ? new RemoteClient(endpoint.Address) : null;
-
-    /// <summary>Unmaps the <c>::ffff:a.b.c.d</c> form in which a dual-stack listener reports IPv4 addresses.</summary>
-    public static IPAddress Plain(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 }

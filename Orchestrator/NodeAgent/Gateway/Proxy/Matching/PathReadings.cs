@@ -3,16 +3,16 @@ using System.Text;
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 /// <summary>
-/// Models every reading (interpretation) that a server may give a path. Servers may decode it repeatedly, ignore case,
-/// split at backslashes, drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.
+/// Models every interpretation that a server may give a path. Servers may decode it repeatedly, ignore case, split at
+/// backslashes, drop parameters, blanks and final dots, or treat the segment after <c>//</c> as a host. Pure.
 /// </summary>
 /// <param name="segments">the normalized segments, none of them empty</param>
-/// <param name="certain">the number of leading segments whose position is the same in every reading</param>
+/// <param name="certain">the number of leading segments whose position is the same in every interpretation</param>
 internal sealed class PathReadings(List<string> segments, int certain)
 {
     private const int MaxDecodings = 4;
 
-    /// <returns>null if a reading has a dot segment, or if the path is encoded too many times</returns>
+    /// <returns>null if an interpretation has a dot segment, or if the path is encoded too many times</returns>
     public static PathReadings? Of(ReadOnlySpan<char> path)
     {
         var (segments, certain, isCertain) = (new List<string>(), 0, true);
@@ -40,7 +40,7 @@ internal sealed class PathReadings(List<string> segments, int certain)
     public static string[] SegmentsOf(string prefix) =>
         [.. prefix.Split('/').Select(part => Fold(part).TrimEnd('.')).Where(name => name.Length > 0)];
 
-    /// <summary>Whether some reading has the prefix. After the certain segments, it may skip any segment.</summary>
+    /// <summary>Whether some interpretation has the prefix. It may skip any segment after the certain ones.</summary>
     /// <param name="prefix">see <see cref="SegmentsOf"/></param>
     public bool MayStartWith(string[] prefix)
     {

@@ -103,9 +103,7 @@ internal sealed class ProxyTable
         if (paths is not { HasPrefixes: true })
             return (paths?.Root, false);
         var path = RequestPath.Normalize(target);
-        if (path.IsEmpty)
-            return (null, true);
-        return (paths.Find(path), false);
+        return path.IsEmpty ? (null, true) : (paths.Find(path), false);
     }
 
     private IEnumerable<GatewayRoute> RoutesOf(ProxyService service, ProxyTable? before)

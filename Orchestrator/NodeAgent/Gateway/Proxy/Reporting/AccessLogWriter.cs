@@ -25,23 +25,21 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
     public void Add(Exchange exchange)
     {
         var request = exchange.Http.Request;
-        _lines.Writer.TryWrite(new Line
-        {
-            Time = time.GetUtcNow(),
-            Service = exchange.Upstream!.Service,
-            Caller = exchange.Caller is { } caller ? ForwardingHeaders.NameOf(caller) : exchange.CallerId,
-            Client = exchange.Client.Text,
-            Method = Cut(request.Method),
-            IsHttps = exchange.IsHttps,
-            Host = Cut(request.Headers.Host.ToString()),
-            Target = Cut(exchange.Target),
-            Protocol = request.Protocol,
-            Status = exchange.Status,
-            Duration = exchange.Duration,
-            TaskName = exchange.Backend?.Spec.Name,
-            Attempts = exchange.Attempts,
-            Error = exchange.Error,
-        });
+        _lines.Writer.TryWrite(new Line(
+            Time: time.GetUtcNow(),
+            Service: exchange.Upstream!.Service,
+            Caller: exchange.Caller is { } caller ? ForwardingHeaders.NameOf(caller) : exchange.CallerId,
+            Client: exchange.Client.Text,
+            Method: Cut(request.Method),
+            IsHttps: exchange.IsHttps,
+            Host: Cut(request.Headers.Host.ToString()),
+            Target: Cut(exchange.Target),
+            Protocol: request.Protocol,
+            Status: exchange.Status,
+            Duration: exchange.Duration,
+            TaskName: exchange.Backend?.Spec.Name,
+            Attempts: exchange.Attempts,
+            Error: exchange.Error));
 
         static string Cut(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] : text;
     }
@@ -129,34 +127,8 @@ internal sealed class AccessLogWriter(string directory, TimeProvider time, long 
         }
     }
 
-    private sealed record Line
-    {
-        public DateTimeOffset Time { get; init; }
-
-        public required ProxyService Service { get; init; }
-
-        public required string Caller { get; init; }
-
-        public required string Client { get; init; }
-
-        public required string Method { get; init; }
-
-        public bool IsHttps { get; init; }
-
-        public required string Host { get; init; }
-
-        public required string Target { get; init; }
-
-        public required string Protocol { get; init; }
-
-        public int Status { get; init; }
-
-        public TimeSpan Duration { get; init; }
-
-        public string? TaskName { get; init; }
-
-        public int Attempts { get; init; }
-
-        public string? Error { get; init; }
-    }
+    private sealed record Line(
+        DateTimeOffset Time, ProxyService Service, string Caller, string Client, string Method, bool IsHttps,
+        string Host, string Target, string Protocol, int Status, TimeSpan Duration, string? TaskName, int Attempts,
+        string? Error);
 }

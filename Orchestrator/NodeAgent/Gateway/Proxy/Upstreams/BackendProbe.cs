@@ -5,8 +5,8 @@ using Orchestrator.NodeAgent.Gateway.Proxy.Matching;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 
-/// <summary>A site, which is a service with a domain, is gone if none of its tasks accepts a connection.</summary>
-/// <param name="IsRemoteOneGone">at least one site whose tasks were all on other nodes is gone</param>
+/// <summary>A site, which is a service with a domain, is down if none of its tasks accepts a connection.</summary>
+/// <param name="IsRemoteOneGone">at least one site whose tasks were all on other nodes is down</param>
 internal readonly record struct SiteReachability(bool AreAllGone, bool IsRemoteOneGone);
 
 /// <summary>Connects to the tasks of a configuration that may be outdated.</summary>

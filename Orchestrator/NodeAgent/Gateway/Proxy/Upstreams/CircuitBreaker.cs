@@ -38,9 +38,7 @@ internal sealed class CircuitBreaker(long frequency)
     public bool Fail(HttpPolicy policy) =>
         Interlocked.Increment(ref _failures) >= policy.EjectAfter && policy.EjectAfter > 0;
 
-    /// <param name="isUnreachable">
-    /// a task that does not listen yet is usually starting, so its ejection time doubles from 1 s
-    /// </param>
+    /// <param name="isUnreachable">the task is probably starting, so its ejection time doubles from 1 s</param>
     public void Eject(TimeSpan time, bool isUnreachable, long now)
     {
         IsUnreachable = isUnreachable;

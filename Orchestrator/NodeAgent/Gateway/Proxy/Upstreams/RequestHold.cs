@@ -5,9 +5,7 @@ namespace Orchestrator.NodeAgent.Gateway.Proxy.Upstreams;
 /// <summary>A held request: it waits for a ready task, and counts toward limits until its response begins.</summary>
 internal sealed class RequestHold(Exchange exchange, Upstream upstream, HeldRequests held, TimeSpan timeout, long bytes)
 {
-    /// <summary>
-    /// The body is not read, so Kestrel buffers at most the window of an HTTP/2 stream, and less for HTTP/1.
-    /// </summary>
+    /// <summary>The body is not read, so Kestrel buffers at most an HTTP/2 stream's window; less for HTTP/1.</summary>
     public const int MaxBufferedBytes = 768 * 1024;
 
     /// <summary>The pause between connection attempts to a task that does not listen yet.</summary>

@@ -1,0 +1,16 @@
+namespace Orchestrator.Core.Primitives;
+
+internal static class Semaphores
+{
+    /// <summary>Waits for the semaphore. Disposing the result releases it.</summary>
+    public static async ValueTask<Permit> AcquireAsync(this SemaphoreSlim semaphore, CancellationToken ct)
+    {
+        await semaphore.WaitAsync(ct);
+        return new Permit(semaphore);
+    }
+
+    public readonly struct Permit(SemaphoreSlim semaphore) : IDisposable
+    {
+        public void Dispose() => semaphore.Release();
+    }
+}
