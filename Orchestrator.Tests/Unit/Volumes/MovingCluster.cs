@@ -1,6 +1,5 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
-using Orchestrator.Manager.Api.Volumes.Moves;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 

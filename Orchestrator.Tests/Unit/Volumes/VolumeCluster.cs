@@ -4,7 +4,6 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Executable.Composition;
-using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Volumes;

@@ -1,7 +1,8 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
-using Orchestrator.Manager.Api;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Sessions.Volumes;
@@ -20,8 +21,8 @@ public sealed class VolumeCommandTests
     public void A_volume_in_use_is_neither_removed_nor_reset()
     {
         _cluster.CreateOnA("db", Named("data"));
-        Assert.Throws<ApiException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
-        Assert.That(Assert.Throws<ApiException>(() => _cluster.Write("data", writes => writes.Reset()))!.Message, Does.Contain("in use by task db.1"));
+        Assert.Throws<BackupRunException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
+        Assert.That(Assert.Throws<BackupRunException>(() => _cluster.Write("data", writes => writes.Reset()))!.Message, Does.Contain("in use by task db.1"));
     }
 
     [Test]
@@ -149,7 +150,7 @@ public sealed class VolumeCommandTests
             Mode = new() { Kind = ModeKind.ReplicatedJob, TotalCompletions = 1 },
             Labels = spec.Labels.Add("swarmnet.schedule", "0 3 * * *"),
         });
-        Assert.Throws<ApiException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
+        Assert.Throws<BackupRunException>(() => _cluster.Write("data", writes => writes.Remove(null, onlyStale: false)));
     }
 
     [Test]

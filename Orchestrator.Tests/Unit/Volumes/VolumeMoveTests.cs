@@ -1,11 +1,11 @@
 using Orchestrator.Client.Commands.Volumes;
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
-using Orchestrator.Manager.Api;
-using Orchestrator.Manager.Api.Volumes.Moves;
+using Orchestrator.Manager.Api.Volumes;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
 
 namespace Orchestrator.Tests.Unit.Volumes;
@@ -431,7 +431,7 @@ public sealed class VolumeMoveTests
             {
                 _moves.Start("data", target);
             }
-            catch (ApiException)
+            catch (BackupRunException)
             {
                 // A move is under way, or a node is unavailable.
             }
@@ -452,5 +452,5 @@ public sealed class VolumeMoveTests
     private void FailTransfer(string node) => _moves.Transfers[_moves.Move.Id] =
         _moves.Transfers[_moves.Move.Id] with { Error = "fault", IsFatal = true, FailedNode = new(node) };
 
-    private static string RefusalOf(Action request) => Assert.Throws<ApiException>(() => request())!.Message;
+    private static string RefusalOf(Action request) => Assert.Throws<BackupRunException>(() => request())!.Message;
 }

@@ -1,15 +1,17 @@
 namespace Orchestrator.Control.Backups;
 
-internal enum BackupFailure
+public enum BackupFailure
 {
     Invalid,
     Forbidden,
+    Missing,
     Conflict,
+    InUse,
     TooLarge,
 }
 
-/// <summary>A backup or restore cannot continue, and a retry will not help. The message is for the user.</summary>
-internal sealed class BackupRunException(BackupFailure failure, string message) : Exception(message)
+/// <summary>An operation on stored data is refused, or has failed for good. The message is for the user.</summary>
+public sealed class BackupRunException(BackupFailure failure, string message) : Exception(message)
 {
     public BackupFailure Failure { get; } = failure;
 
@@ -17,5 +19,9 @@ internal sealed class BackupRunException(BackupFailure failure, string message) 
 
     public static BackupRunException Forbidden(string message) => new(BackupFailure.Forbidden, message);
 
+    public static BackupRunException Missing(string message) => new(BackupFailure.Missing, message);
+
     public static BackupRunException Conflict(string message) => new(BackupFailure.Conflict, message);
+
+    public static BackupRunException InUse(string message) => new(BackupFailure.InUse, message);
 }

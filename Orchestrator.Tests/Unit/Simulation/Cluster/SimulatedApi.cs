@@ -6,6 +6,7 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Common;
+using Orchestrator.Manager.Api.Http;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster;
 
@@ -50,7 +51,7 @@ internal sealed class SimulatedApi(SimulatedCluster cluster)
         catch (Exception e) when (e is ApiException or ProposalException or BackupRunException)
         {
             cluster.Trace(() => $"{command}: {e.Message}");
-            if (e is ApiException refusal)
+            if (e is not ProposalException && RequestGate.ToApiError(e) is { } refusal)
                 Refused(command, refusal);
         }
     }

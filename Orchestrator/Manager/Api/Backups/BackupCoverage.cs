@@ -39,13 +39,13 @@ internal static class BackupCoverage
     }
 
     /// <summary>Warns about sibling volumes, which the same tasks write to, if they have no backup policy.</summary>
-    public static IEnumerable<string> WarningsOf(StateSnapshot state, string space, IEnumerable<string> volumes)
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, string ns, IEnumerable<string> volumes)
     {
-        var (catalog, siblings) = (new BackupCatalog(state), new VolumeSiblings(state, space));
+        var (catalog, siblings) = (new BackupCatalog(state), new VolumeSiblings(state, ns));
         foreach (var volume in volumes.Take(MaxNames))
-            foreach (var other in siblings.Of(volume).Where(other => catalog.PolicyOf(space, other) is null))
+            foreach (var other in siblings.Of(volume).Where(other => catalog.PolicyOf(ns, other) is null))
                 yield return $"the tasks of volume {volume} also write to volume {other}, which has no backup policy. "
-                    + $"To save it too: swarmnet volume backup --like {volume} {BackupCatalog.Arguments(space, other)}";
+                    + $"To save it too: swarmnet volume backup --like {volume} {BackupCatalog.Arguments(ns, other)}";
     }
 
     /// <summary>For a policy that was just set.</summary>
@@ -78,10 +78,10 @@ internal static class BackupCoverage
     {
         var names = string.Join(
             ", ", volumes.Take(MaxNames).Select(copy => Namespaces.Qualify(copy.Namespace, copy.PlainName)));
-        var (space, first) = (volumes[0].Namespace, volumes[0].PlainName);
+        var (ns, first) = (volumes[0].Namespace, volumes[0].PlainName);
         var more = volumes.Count > MaxNames ? $" and {volumes.Count - MaxNames} more" : "";
-        return new(Severity.Warn, BackupDiagnosis.Check,
+        return new(Severity.Warn, BackupProblems.Check,
             volumes.Count == 1 ? $"volume {names} has {what}" : $"volumes {names}{more} have {what}", why,
-            $"swarmnet volume backup {flags}{BackupCatalog.Arguments(space, catalog.SavedAs(space, first))}");
+            $"swarmnet volume backup {flags}{BackupCatalog.Arguments(ns, catalog.SavedAs(ns, first))}");
     }
 }

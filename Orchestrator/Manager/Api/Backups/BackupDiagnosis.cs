@@ -8,8 +8,6 @@ namespace Orchestrator.Manager.Api.Backups;
 /// <summary>The backup checks of <c>doctor</c>, and the warnings about a policy that was just set.</summary>
 internal static class BackupDiagnosis
 {
-    public const string Check = BackupProblems.Check;
-
     private const int MaxFindings = 20;
     private const int MaxCheckedNodes = 50;
 
@@ -20,20 +18,15 @@ internal static class BackupDiagnosis
     {
         var catalog = new BackupCatalog(state);
         var missing = await MissingProgramsAsync(manager, state, catalog.Policies, ct);
-        return missing.Select(text => new Finding(
-                Severity.Error, Check, text, "backups and restores on this node fail", "install it on that node"))
-            .Concat(OfUnusedPolicies(state)).Take(MaxFindings).Concat(BackupCoverage.Of(state));
-    }
-
-    internal static IEnumerable<Finding> OfUnusedPolicies(StateSnapshot state)
-    {
-        var catalog = new BackupCatalog(state);
-        return catalog.Policies.Where(policy => !catalog.VolumesOf(policy).Any()).Select(policy => new Finding(
-            Severity.Warn, Check,
+        var unused = catalog.Policies.Where(policy => !catalog.VolumesOf(policy).Any()).Select(policy => new Finding(
+            Severity.Warn, BackupProblems.Check,
             $"the backup policy of {BackupCatalog.Describe(policy.Namespace, policy.Volume)} covers no volume",
             "nothing is backed up",
             $"check the name with swarmnet volume ls{Namespaces.Flag(policy.Namespace)}, or remove the policy: "
             + $"swarmnet volume backup --rm {BackupCatalog.Arguments(policy.Namespace, policy.Volume)}"));
+        return missing.Select(text => new Finding(Severity.Error, BackupProblems.Check, text,
+                "backups and restores on this node fail", "install it on that node"))
+            .Concat(unused).Take(MaxFindings).Concat(BackupCoverage.Of(state));
     }
 
     public static async Task<IEnumerable<string>> WarningsAsync(

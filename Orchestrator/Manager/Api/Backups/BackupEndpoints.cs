@@ -28,7 +28,7 @@ internal sealed class BackupEndpoints(ApiContext context)
     {
         routes.MapGet(Volumes, ListAsync).Requires(Verb.Read, Kind);
         routes.MapPost($"{Volumes}/{{name}}/restore", RestoreAsync).Requires(Verb.Update, Kind);
-        // A separate route, because an older manager would ignore a parameter of the runs route.
+        // A separate route, because version 0.3 would ignore a parameter of the runs route.
         routes.MapPost($"{Volumes}/{{name}}/accept", http => StartAsync(http, acceptsData: true))
             .Requires(Verb.Create, Kind);
         Map(routes, $"{Volumes}/{{name}}", verb => new(verb, Kind));
@@ -59,13 +59,10 @@ internal sealed class BackupEndpoints(ApiContext context)
 
     private static Task RespondAsync(
         HttpContext http, StateSnapshot state, IEnumerable<BackupRun> runs, IEnumerable<string> warnings) =>
-        Respond.JsonAsync(
-            http,
-            new BackupResponseDto
-            {
-                Runs = [.. runs.Select(run => BackupMapper.Write(run, state))], Warnings = [.. warnings],
-            },
-            VolumeBackupJson.Wire.BackupResponseDto);
+        Respond.JsonAsync(http, new BackupResponseDto
+        {
+            Runs = [.. runs.Select(run => BackupMapper.Write(run, state))], Warnings = [.. warnings],
+        }, VolumeBackupJson.Wire.BackupResponseDto);
 
     private Task ListAsync(HttpContext http)
     {
@@ -149,8 +146,8 @@ internal sealed class BackupEndpoints(ApiContext context)
         await manager.UntilAcceptedAsync(
             state => [Change.Create(run = new RestoreRequest(manager, state, name, dto).ToRun())], http.RequestAborted);
         var latest = manager.State;
-        manager.Audit?.Name = string.Join(", ", RestoreRequest.SiblingsOf(latest, run).Prepend(name));
-        await RespondAsync(http, latest, [run], RestoreRequest.WarningsOf(latest, run));
+        manager.Audit?.Name = string.Join(", ", RestoreEffects.SiblingsOf(latest, run).Prepend(name));
+        await RespondAsync(http, latest, [run], RestoreEffects.WarningsOf(latest, run));
     }
 
     /// <summary>Runs restic on a node, with the policy's repository or with the one in the request.</summary>
@@ -162,7 +159,9 @@ internal sealed class BackupEndpoints(ApiContext context)
         if (name.Length > 0 && (query.Repository is not null || query.Node is not null))
             manager.Require(new(Verb.Create, Kind), "the request decides where the repository's secrets are sent");
         var writes = new BackupWrites(manager, state, name);
-        var (ns, repository) = RepositoryOf(query, writes, manager);
+        var (ns, repository) = query.Repository is null
+            ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
+            : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
         if (name.Length > 0)
             BackupRequests.VolumeName(ns, name);
         var node = query.Node is { Length: > 0 } given
@@ -183,8 +182,7 @@ internal sealed class BackupEndpoints(ApiContext context)
             var owners = new BackupOwners(state.Cluster!);
             IReadOnlyList<VolumeSnapshotDto> list = result.Error.Length == 0
                 ? [.. result.Snapshots.Select(snapshot => BackupMapper.Write(snapshot, owners, lineage))]
-                : throw ApiException.Conflict(
-                    $"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
+                : throw ApiException.Conflict($"node {node.Description.Hostname}: {BackupWorker.Clean(result.Error)}");
             await Respond.JsonAsync(http, list, VolumeBackupJson.Wire.IReadOnlyListVolumeSnapshotDto);
         }
         finally
@@ -192,12 +190,6 @@ internal sealed class BackupEndpoints(ApiContext context)
             Interlocked.Decrement(ref _listings);
         }
     }
-
-    /// <returns>the repository, and the namespace of its secrets</returns>
-    private static (string Namespace, BackupRepository Repository) RepositoryOf(
-        SnapshotQueryDto query, BackupWrites writes, ManagerContext manager) => query.Repository is null
-        ? (writes.Policy.Namespace, writes.Policy.Settings.Repository)
-        : (manager.Namespace, writes.Admit(BackupRequests.Repository(query.Repository)));
 
     /// <summary>The volume's node, or else this manager, which knows the secrets anyway.</summary>
     private Node DefaultNode(StateSnapshot state, string ns, string name, BackupRepository repository)

@@ -5,11 +5,8 @@ using Orchestrator.Manager.Api.Common;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Converts policies, runs and snapshots to their JSON contracts. Pure.</summary>
 internal static class BackupMapper
 {
-    public static string WordOf(BackupPhase phase) => phase.ToString().ToLowerInvariant();
-
     public static BackupStatusDto Write(BackupStatus status) => new()
     {
         Volume = status.Volume,
@@ -72,7 +69,7 @@ internal static class BackupMapper
         Volume = run.Volume,
         Member = Wire.OrNull(run.Member?.Volume ?? ""),
         Operation = run.IsRestore ? "restore" : "backup",
-        Phase = WordOf(run.Phase),
+        Phase = run.Phase.ToString().ToLowerInvariant(),
         Node = run.NodeId is { } node ? state.Node(node)?.Description.Hostname : null,
         Snapshot = Wire.OrNull(run.Snapshot),
         Together = run.Group.Length == 0 ? null

@@ -8,7 +8,6 @@ using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Recovery;
-using Orchestrator.Manager.Api.Volumes;
 
 namespace Orchestrator.Manager.Api.Backups;
 
@@ -55,11 +54,15 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var settings = BackupRequests.Settings(WithKeptSettings(dto), name);
         if (settings is { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false })
             ClusterLevel.Require(manager, Formats.DataSafety, "restore commands and backups of one member");
-        var stack = dto.Stack is { Length: > 0 } declarer ? AdmitStack(declarer) : old?.Stack ?? "";
+        var stack = dto.Stack is { Length: > 0 } declared ? AdmitStack(declared) : old?.Stack ?? "";
         var (cron, zone) = (dto.Schedule?.Trim() ?? "", dto.TimeZone ?? "");
         BackupRequests.CheckSchedule(cron, zone, _now);
         Admit(settings.Repository);
-        RequireNoConflict(old);
+        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPolicies)
+            throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
+        if (old is not null && old.Namespace != _ns)
+            throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
+                + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
         var keepsSchedule = old is not null && (old.Schedule, old.TimeZone) == (cron, zone);
         var policy = new BackupPolicy
         {
@@ -102,7 +105,7 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
         var policy = Policy;
         var volumes = _catalog.VolumesOf(policy).Where(volume => name == policy.Volume || volume == SavedAs).ToArray();
         if (volumes.Length == 0)
-            throw VolumeView.NotFound(name);
+            throw VolumeRefusals.NotFound(name);
         return [.. volumes.Select(volume => PendingRun(volume) ?? NewRun(volume))];
 
         BackupRun? PendingRun(string volume) => _catalog.BackupsOf(policy.Namespace, volume).FirstOrDefault(run =>
@@ -120,15 +123,6 @@ internal sealed class BackupWrites(ManagerContext manager, StateSnapshot state, 
             ? unfinished.Where(run => run.Error.Length == 0).Select(
                 run => Change.Update(run with { Error = "cancelled", IsCancelled = state.Level >= Formats.Version05 }))
             : throw ApiException.Conflict($"no backup or restore of {BackupCatalog.Describe("", name)} is in progress");
-    }
-
-    private void RequireNoConflict(BackupPolicy? old)
-    {
-        if (old is null && state.All(StoredKinds.BackupPolicies).StartingWith($"{_ns}/").Count() >= MaxPolicies)
-            throw ApiException.Conflict($"the limit of {MaxPolicies} backup policies is reached");
-        if (old is not null && old.Namespace != _ns)
-            throw ApiException.Conflict("the policy uses the secrets of another namespace: add --namespace "
-                + $"{Namespaces.FromStored(old.Namespace)}, or remove the policy first");
     }
 
     /// <summary>For a dump policy, the stored commands and members apply where the request omits them.</summary>

@@ -8,11 +8,10 @@ using Orchestrator.Manager.Api.TaskAccess;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>Authorizes the caller to set a dump or restore command.</summary>
+/// <summary>Authorizes the caller to run a dump or restore command in the tasks of matching volumes.</summary>
 internal static class CommandAuthorization
 {
     /// <returns>the value for <see cref="BackupSettings.CommandAccess"/></returns>
-    /// <exception cref="ApiException">the caller must not run commands in the tasks of these volumes</exception>
     public static ImmutableArray<string> Authorize(ManagerContext manager, StateSnapshot state, string pattern)
     {
         manager.Require(new(Verb.Create, TaskAccessEndpoints.ExecKind), "the command runs in the volume's task");

@@ -4,7 +4,6 @@ using Orchestrator.Manager.Leader.Backups;
 
 namespace Orchestrator.Manager.Api.Backups;
 
-/// <summary>A run with its chosen snapshot.</summary>
 internal sealed record RestorePreview(BackupRun Run, DateTimeOffset SnapshotTime);
 
 /// <summary>
@@ -16,16 +15,12 @@ internal sealed class RestorePreviews(ManagerContext manager, StateSnapshot stat
     /// <summary>Caches failures, so that an unreachable server times out only once for each node.</summary>
     private readonly Dictionary<(NodeId, BackupRepository), ResticResult> _failures = [];
 
-    /// <param name="state">scoped to one namespace</param>
-    public static BackupRun? OpenRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
-        .Values.FirstOrDefault(run => run is { IsRestore: true, IsOver: false } && run.Volume == volume);
-
     /// <returns>the volume's own run first, and then those of the volumes that are restored with it</returns>
-    /// <exception cref="ApiException">the request would be refused</exception>
-    /// <exception cref="BackupRunException">the restore would fail</exception>
-    public async Task<RestorePreview[]> OfAsync(string volume, Node? target, CancellationToken ct)
+    /// <exception cref="ApiException">the caller may not request the restore</exception>
+    /// <exception cref="BackupRunException">the restore would be refused, or would fail</exception>
+    public async Task<RestorePreview[]> PreviewAsync(string volume, Node? target, CancellationToken ct)
     {
-        var run = OpenRestoreOf(state, volume)
+        var run = LostVolumes.OpenRestoreOf(state, volume)
             ?? new RestoreRequest(manager, state, volume, new() { Node = target?.Key }).ToRun();
         if (run.NodeId is not { } id || state.Node(id) is not { } node)
             throw BackupRunException.Conflict("an earlier restore has lost its node: try again when it has ended");

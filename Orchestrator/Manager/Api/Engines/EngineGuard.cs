@@ -77,6 +77,7 @@ internal sealed class EngineGuard(ApiContext context, NodeEngine engine)
         var use = context.Manager is { } manager
             ? await ReadStateAsync(manager, request, ct)
             : await context.Node.ReadEngineUseAsync(request, ct);
+        // Managers of version 0.3 and earlier cannot respond either.
         if (use is null && request.Removes)
             throw ApiException.Unavailable("no image or named volume was deleted, because only the managers know what "
                 + "services need, and they are unreachable, locked or of an older version: try again later");

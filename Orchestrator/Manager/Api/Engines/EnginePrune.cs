@@ -14,16 +14,16 @@ namespace Orchestrator.Manager.Api.Engines;
 internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngine engine)
 {
     /// <summary>From this API version on, pruning keeps named volumes unless the filter <c>all</c> is set.</summary>
-    public const int AnonymousPrune = 42;
+    public const int AnonymousOnlyVersion = 42;
 
     private readonly EngineGuard _guard = new(context, engine);
     private readonly CancellationToken _ct = http.RequestAborted;
 
     public static bool IncludesNamedVolumes(HttpContext http) =>
-        http.Version() < AnonymousPrune || Flag(http, "all", byDefault: false);
+        http.Version() < AnonymousOnlyVersion || Flag(http, "all", byDefault: false);
 
     /// <summary>The engine's own prune. It lasts as long as the client waits.</summary>
-    public async Task<JsonNode> ByEngineAsync()
+    public async Task<JsonNode> ForwardAsync()
     {
         var target = EngineFilters.TargetOf(http, ListFilters.Unchecked(http));
         using var request = await engine.RequestAsync(HttpMethod.Post, target, http.Version(), _ct);
@@ -48,9 +48,9 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
         {
             var (name, labels) = (network.Text("Name"), network.Map("Labels"));
             var isLocal = network.Text("Scope") == PredefinedNetworks.LocalScope && !network.IsTrue("ConfigOnly");
-            if (!isLocal || IsInfrastructure(name, labels))
-                continue;
-            if (attached.Contains(name) || attached.Contains(network.Text("Id")))
+            var isInfrastructure =
+                NodeNetworks.Has(name) || name == "docker_gwbridge" || labels.ContainsKey(LabelNames.ClusterId);
+            if (!isLocal || isInfrastructure || attached.Contains(name) || attached.Contains(network.Text("Id")))
                 continue;
             if (!DateTimeOffset.TryParse(network.Text("Created"), CultureInfo.InvariantCulture, out var created))
                 created = DateTimeOffset.MaxValue;
@@ -137,9 +137,6 @@ internal sealed class EnginePrune(HttpContext http, ApiContext context, NodeEngi
             ["ContainersDeleted"] = deleted.ToJson(), ["SpaceReclaimed"] = deleted.Sum(id => sizes[id].Sum()),
         };
     }
-
-    private static bool IsInfrastructure(string network, ImmutableSortedDictionary<string, string> labels) =>
-        NodeNetworks.Has(network) || network == "docker_gwbridge" || labels.ContainsKey(LabelNames.ClusterId);
 
     /// <summary>Includes the containers of Swarm mode tasks, which still hold data after an import.</summary>
     private static bool IsManaged(ImmutableSortedDictionary<string, string> labels) =>

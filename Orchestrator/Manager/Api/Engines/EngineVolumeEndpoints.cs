@@ -114,11 +114,9 @@ internal sealed partial class EngineVolumeEndpoints(ApiContext context)
         var text = http.RouteText("id");
         var results = await SearchAsync(http, view, CurrentCopyOf(view, text) ?? text);
         results.RequireUnique("volume", text);
-        if (results.Found is [var (engine, volume)])
-            await JsonTree.RespondAsync(http, WithNode(volume, engine));
-        else
-            await JsonTree.RespondAsync(
-                http, Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
+        await JsonTree.RespondAsync(http, results.Found is [var (engine, volume)]
+            ? WithNode(volume, engine)
+            : Write(Unplaced(view, text) ?? throw results.NotFound($"No such volume: {text}")));
     }
 
     private static async Task CreateAsync(HttpContext http, EngineView view)

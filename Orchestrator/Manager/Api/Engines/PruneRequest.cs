@@ -10,14 +10,12 @@ namespace Orchestrator.Manager.Api.Engines;
 /// <param name="kind">the first segment of the route</param>
 internal sealed class PruneRequest(HttpContext http, ApiContext context, string kind)
 {
-    private const string ReclaimedField = "SpaceReclaimed";
-
     public async Task RespondAsync()
     {
         var (engines, skipped) = await SelectAsync();
-        if (kind == "volumes" && http.Version() >= EnginePrune.AnonymousPrune)
+        if (kind == "volumes" && http.Version() >= EnginePrune.AnonymousOnlyVersion)
             foreach (var engine in engines)
-                if (await engine.VersionAsync(http.RequestAborted) < EnginePrune.AnonymousPrune)
+                if (await engine.VersionAsync(http.RequestAborted) < EnginePrune.AnonymousOnlyVersion)
                     throw ApiException.Bad($"the Docker engine of {engine.Name} is older than version 23, and would "
                         + "also delete all unused named volumes: set DOCKER_API_VERSION=1.41 to confirm that");
         var reports = await Task.WhenAll(engines.Select(PruneAsync));
@@ -46,7 +44,7 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
         var sum = new JsonObject();
         foreach (var field in reports.SelectMany(report => report.Members()).GroupBy(member => member.Key))
             sum[field.Key] = field.SelectMany(member => member.Value.Items()).ToJson();
-        sum[ReclaimedField] = reports.Sum(report => report.Number(ReclaimedField));
+        sum["SpaceReclaimed"] = reports.Sum(report => report.Number("SpaceReclaimed"));
         return sum;
     }
 
@@ -76,6 +74,6 @@ internal sealed class PruneRequest(HttpContext http, ApiContext context, string 
             "images" => await prune.ImagesAsync(),
             _ => null,
         };
-        return report ?? await prune.ByEngineAsync();
+        return report ?? await prune.ForwardAsync();
     }
 }

@@ -82,7 +82,9 @@ internal sealed partial class RequestGate(
         {
             BackupFailure.Invalid => ApiException.Bad(error.Message),
             BackupFailure.Forbidden => ApiException.Forbidden(error.Message),
+            BackupFailure.Missing => ApiException.Missing(error.Message),
             BackupFailure.Conflict => ApiException.Conflict(error.Message),
+            BackupFailure.InUse => ApiException.Conflict(error.Message, ErrorCodes.InUse),
             BackupFailure.TooLarge => new(StatusCodes.Status500InternalServerError, error.Message),
         },
         BadHttpRequestException bad => new(bad.StatusCode, bad.Message),

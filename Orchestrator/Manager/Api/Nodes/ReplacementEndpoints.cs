@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
@@ -42,7 +41,6 @@ internal sealed class ReplacementEndpoints(ApiContext context)
         await Respond.EmptyAsync(http, StatusCodes.Status204NoContent);
     }
 
-    /// <summary>Returns a new run, the one in progress, or none if the volume has left the node.</summary>
     private async Task RestoreAsync(HttpContext http)
     {
         var manager = context.RequireManager(http);
@@ -52,16 +50,10 @@ internal sealed class ReplacementEndpoints(ApiContext context)
         BackupRun? run = null;
         await manager.UntilAcceptedAsync(state =>
         {
-            if (state.Node(dead.Id) is not null)
-                throw ApiException.Conflict($"node {dead.Hostname} must be removed before its volumes are restored");
-            run = RestorePreviews.OpenRestoreOf(state, volume.Name);
-            var lost = Array.Find(
-                BackupCatalog.ActiveCopies(state, manager.Namespace, volume.Name), copy => copy.NodeId == dead.Id);
-            if (run is not null || lost is null)
-                return [];
-            run = new RestoreRequest(manager, state, volume.Name, request).ToRun();
-            // Updating the volume makes a concurrent request conflict. A second restore would discard newer writes.
-            return [Change.Create(run), Change.Update(lost)];
+            var decision = new LostVolumes(state, manager.Namespace, dead.Id).Restore(
+                volume.Name, dead.Hostname, () => new RestoreRequest(manager, state, volume.Name, request).ToRun());
+            run = decision.Run;
+            return decision.Changes;
         }, http.RequestAborted);
         manager.Audit?.Name = volume.Name;
         var response = new BackupResponseDto { Runs = run is null ? [] : [BackupMapper.Write(run, manager.State)] };

@@ -1,47 +1,29 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
-using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
-using Orchestrator.Control.Volumes.Moves;
-using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Backups;
 
 namespace Orchestrator.Manager.Api.Nodes;
 
 /// <summary>
-/// Plans the restore of a dead node's volumes in one namespace, for one request. Volumes that share a task form a
-/// group, which is restored to one node or skipped as a whole. Each candidate node is tried with a preview. A copy is
-/// a volume's record for one node; its lineage changes when a reset or a failover replaces the data.
+/// Previews the restore of a dead node's <see cref="LostVolumes"/> on each candidate node, for one request. A group of
+/// volumes that share a task is restored to one node, or skipped as a whole.
 /// </summary>
 internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot state, DeadNode dead)
 {
     /// <summary>A node may lack restic, or access to the repository.</summary>
     private const int MaxTargets = 5;
 
-    private readonly BackupCatalog _catalog = new(state);
-    private readonly VolumeUsers _users = new(state);
+    private readonly LostVolumes _lost = new(state, manager.Namespace, dead.Id);
     private readonly RestorePreviews _previews = new(manager, state);
     private readonly List<LostVolumeDto> _planned = [];
     private readonly List<string> _warnings = [];
 
     public async Task<NodeReplacementDto> CreateAsync(CancellationToken ct)
     {
-        var copies = state.VolumesOn(dead.Id).Where(copy => copy.Namespace == manager.Namespace)
-            .OrderBy(copy => RestorePreviews.OpenRestoreOf(state, copy.PlainName) is null).ToList();
-        _warnings.AddRange(copies.Where(WasReplaced).Select(copy =>
-            $"volume {copy.PlainName} was reset or has failed over, and keeps its current data. To return to its "
-            + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}"));
-        // A restore in progress comes last: its task may wait for a volume whose restore has not been started.
-        var remaining = copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
-            .OrderBy(copy => copy.IsStale).ToList();
-        while (remaining is [var first, ..])
-        {
-            var together = new MoveGroup(state, [first], manager.Time.GetUtcNow()).Copies;
-            var group = remaining.FindAll(copy => together.Any(other => other.Key == copy.Key));
-            remaining.RemoveAll(group.Contains);
+        _warnings.AddRange(_lost.Warnings());
+        foreach (var group in _lost.Groups(manager.Time.GetUtcNow()))
             _planned.AddRange(await PlanAsync(group, ct));
-        }
         var node = state.Node(dead.Id);
         return new()
         {
@@ -50,54 +32,23 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         };
     }
 
-    /// <summary>The newest backup holds this copy's data, but a reset or a failover has replaced the copy.</summary>
-    private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
-        && LastBackup(copy.Namespace, copy.PlainName)?.Lineage == copy.Lineage
-        && CurrentCopies.Of(state, copy.Name).All(current => current.Lineage != copy.Lineage);
-
-    private BackupRun? LastBackup(string ns, string volume) =>
-        _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
-
     private async Task<List<LostVolumeDto>> PlanAsync(List<Volume> group, CancellationToken ct)
     {
-        var rows = group.ConvertAll(copy => RowOf(copy, group) with { Reason = SkipReason(copy) });
+        var rows = group.ConvertAll(copy => RowOf(copy, group) with { Reason = _lost.SkipReason(copy) });
         if (CanRestore(rows))
             rows = await PreviewAsync(group, ct);
         if (rows.Find(row => row.Reason is not null) is { } blocked)
             foreach (var row in rows)
                 row.Reason ??= $"its task also needs volume {blocked.Name}: restore or reset that one, and then run "
                     + $"swarmnet node replace {dead.Hostname}";
+        // Shows the last stored backup, so that the user does not abandon data that can be restored.
         foreach (var row in rows.Where(row => row is { Reason: not null, Snapshot: null }))
-            AddLastBackup(row);
+            if (_lost.LastBackupOf(row.Name) is { } last)
+                (row.Snapshot, row.SnapshotTime) = (last.Snapshot, last.PhaseStartedAt);
         return rows;
     }
 
-    /// <summary>Shows the last stored backup, so that the user does not abandon data that can be restored.</summary>
-    private void AddLastBackup(LostVolumeDto row)
-    {
-        var last = LastBackup(manager.Namespace, _catalog.SavedAs(manager.Namespace, row.Name));
-        (row.Snapshot, row.SnapshotTime) = (last?.Snapshot, last?.PhaseStartedAt);
-    }
-
     private static bool CanRestore(List<LostVolumeDto> rows) => rows.TrueForAll(row => row.Reason is null);
-
-    private string? SkipReason(Volume copy)
-    {
-        var arguments = EngineNames.Arguments(copy.Name);
-        if (RestorePreviews.OpenRestoreOf(state, copy.PlainName) is not null)
-            return null;
-        if (copy is { IsPerNode: true, Slots.IsEmpty: true })
-            return "each node has its own copy";
-        var policy = _catalog.PolicyOf(copy.Namespace, copy.PlainName);
-        if (ReplicaVolumes.IsMember(state, copy))
-        {
-            var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
-            return policy is null || copy.IsPerNode || ReplicaVolumes.IsReplicated(state, copy)
-                ? text
-                : $"{text}; if they are independent: swarmnet volume restore {arguments}";
-        }
-        return policy is null ? $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(arguments)}" : null;
-    }
 
     private async Task<List<LostVolumeDto>> PreviewAsync(List<Volume> group, CancellationToken ct)
     {
@@ -122,10 +73,10 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         foreach (var row in rows.Where(row => !row.Included))
             try
             {
-                var set = await _previews.OfAsync(row.Name, target, ct);
+                var set = await _previews.PreviewAsync(row.Name, target, ct);
                 foreach (var preview in set)
-                    Record(preview, rows, requested: row.Name);
-                warnings.AddRange(RestoreRequest.HazardsOf(state, set[0].Run).Append(set[0].Run.Warning)
+                    FillRow(preview, rows, requested: row.Name);
+                warnings.AddRange(RestoreEffects.HazardsOf(state, set[0].Run).Append(set[0].Run.Warning)
                     .Where(text => text.Length > 0).Select(text => $"volume {row.Name}: {text}"));
             }
             catch (Exception e) when (e is ApiException or BackupRunException)
@@ -141,7 +92,7 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         return rows;
     }
 
-    private void Record(RestorePreview preview, List<LostVolumeDto> rows, string requested)
+    private void FillRow(RestorePreview preview, List<LostVolumeDto> rows, string requested)
     {
         var run = preview.Run;
         if (rows.Find(other => other.Name == run.Volume) is not { Snapshot: null } row)
@@ -153,14 +104,6 @@ internal sealed class ReplacementPlan(ManagerContext manager, StateSnapshot stat
         row.Included = run.Volume != requested;
     }
 
-    private LostVolumeDto RowOf(Volume copy, List<Volume> group) => new()
-    {
-        Name = copy.PlainName,
-        Group = group[0].PlainName,
-        Needed = copy.IsStale
-            || _users.UsersOf(copy).Any(user => user.OnlyNode is null && !HasServingTask(user.ServiceId)),
-    };
-
-    private bool HasServingTask(ServiceId service) =>
-        state.TasksOf(service).Values.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task));
+    private LostVolumeDto RowOf(Volume copy, List<Volume> group) =>
+        new() { Name = copy.PlainName, Group = group[0].PlainName, Needed = _lost.IsNeeded(copy) };
 }

@@ -11,9 +11,8 @@ internal static class ImageVolumeDiagnosis
     public static IEnumerable<Finding> Of(StateSnapshot state) => state.Tasks.Values
         .Where(task => task is { Desired: TaskState.Running, Status.ImageVolumes.IsEmpty: false })
         .DistinctBy(task => (task.ServiceId, task.Revision))
-        .SelectMany(task => task.Status.ImageVolumes, (task, path) => FindingOf(state.SpecOf(task), path))
+        .SelectMany(task => task.Status.ImageVolumes, (task, path) => new Finding(
+            Severity.Warn, "volumes", ImageVolumes.Problem(state.SpecOf(task), path), ImageVolumes.Risk,
+            ImageVolumes.Remedy(state.SpecOf(task), path)))
         .Distinct().Take(MaxFindings);
-
-    private static Finding FindingOf(ServiceSpec spec, string path) => new(
-        Severity.Warn, "volumes", ImageVolumes.Problem(spec, path), ImageVolumes.Risk, ImageVolumes.Remedy(spec, path));
 }

@@ -21,8 +21,8 @@ internal static class VolumeDiagnosis
                 "when a node is down or drained, its tasks start on other nodes with empty or stale local volumes",
                 (state.Level < Formats.Volumes ? "upgrade all managers, then run " : "")
                 + "swarmnet update --volume-failover=false");
-        var view = new VolumeView(state);
-        foreach (var volume in state.Volumes.Values.Where(volume => view.UsersOf(volume).Any()))
+        var (view, users) = (new VolumeView(state), new VolumeUsers(state));
+        foreach (var volume in state.Volumes.Values.Where(volume => users.UsersOf(volume).Any()))
             if (ProblemOf(state, view, volume) is { } finding)
                 yield return finding;
         foreach (var finding in state.Nodes.Values.Where(node => node.IsReady).SelectMany(n => Unrecorded(state, n)))
@@ -43,6 +43,7 @@ internal static class VolumeDiagnosis
             return new(Severity.Warn, Check, $"volume {name} is on node {copy.Node}, which is {copy.NodeState}",
                 $"task {copy.UsedBy[0]} is waiting for that node", copy.Advice
                 ?? $"make the node active again; or {VolumeAdvice.Movable(EngineNames.Arguments(volume.Name))}");
+        // Version 0.2 and earlier lack this ability.
         if (node?.Description is { RunsImages: true } host && !host.Abilities.HasFlag(AgentAbilities.Volumes))
             return new(Severity.Warn, Check, $"node {copy.Node} cannot verify volume {name}",
                 "its older version of swarmnet would create a deleted volume again, empty", "upgrade the node");

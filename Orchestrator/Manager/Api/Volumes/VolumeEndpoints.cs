@@ -5,12 +5,12 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Http;
-using Orchestrator.Manager.Api.Volumes.Moves;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -67,12 +67,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
             VolumeJson.Wire.NodeVolumeMovesDto);
     }
 
-    private ManagerContext RequireMoves(HttpContext http)
-    {
-        var manager = context.RequireManager(http);
-        ClusterLevel.Require(manager, Formats.Pods, "volume moves");
-        return manager;
-    }
+    private ManagerContext RequireMoves(HttpContext http) => RequireManager(http, Formats.Pods, "volume moves");
 
     private Task RemoveAsync(HttpContext http) => WriteAsync(http, (writes, node) => SelectsCopy(http, node)
         ? writes.Remove(node, onlyStale: true, http.Argument("copy"))
@@ -103,7 +98,7 @@ internal sealed class VolumeEndpoints(ApiContext context)
         var manager = RequireManager(http);
         var (state, name) = (manager.State, EngineNameOf(http, manager));
         var volume = new VolumeView(state).Describe(state.Volumes.StartingWith($"{name}/").Select(row => row.Value))
-            .FirstOrDefault() ?? throw VolumeView.NotFound(name);
+            .FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
         if (new PendingReports(state, manager.Time.GetUtcNow()).Unreported is { Length: > 0 } nodes)
             volume.UnreportedNodes = [.. nodes.Select(node => node.Description.Hostname)];
         return Respond.JsonAsync(http, WithBackups(state, [volume]).Single(), VolumeJson.Wire.ClusterVolumeDto);
@@ -132,15 +127,16 @@ internal sealed class VolumeEndpoints(ApiContext context)
     {
         var name = SlotTemplates.Normalize(http.RouteText("name"));
         var problem = BackupPolicy.IsTemplate(name)
-            ? VolumeView.TemplateProblem(manager.State, manager.Namespace, name)
+            ? VolumeRefusals.TemplateProblem(manager.State, manager.Namespace, name)
             : EngineNames.ProblemOf(manager.Namespace, name);
         return problem is null ? EngineNames.Of(manager.Namespace, name) : throw ApiException.Bad(problem);
     }
 
-    private ManagerContext RequireManager(HttpContext http)
+    private ManagerContext RequireManager(
+        HttpContext http, int format = Formats.Volumes, string feature = "volume commands")
     {
         var manager = context.RequireManager(http);
-        ClusterLevel.Require(manager, Formats.Volumes, "volume commands");
+        ClusterLevel.Require(manager, format, feature);
         return manager;
     }
 

@@ -5,7 +5,6 @@ using Orchestrator.Control.Volumes;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Volumes.Moves;
 
 namespace Orchestrator.Manager.Api.Volumes;
 
@@ -15,32 +14,10 @@ internal sealed class VolumeView(StateSnapshot state)
     private readonly VolumeUsers _users = new(state);
     private readonly InUse _inUse = new(state);
 
-    public static ApiException NotFound(string name) =>
-        ApiException.Missing($"volume {EngineNames.Plain(name)} not found");
-
-    /// <summary>For a request that needs one volume, but names a slot template.</summary>
-    public static string TemplateProblem(StateSnapshot state, string ns, string template)
-    {
-        const int MaxNames = 20;
-        var names = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.PlainName)
-            .Where(name => SlotTemplates.Matches(template, name)).Distinct().ToArray();
-        if (names.Length == 0)
-            return $"no volume matches the template {template}";
-        return $"{template} is a template: name one of its volumes, {string.Join(", ", names.Take(MaxNames))}"
-            + (names.Length > MaxNames ? $" and {names.Length - MaxNames} more" : "");
-    }
-
-    public IEnumerable<ServiceTask> UsersOf(Volume volume) => _users.UsersOf(volume);
-
     public bool IsMissing(Volume volume) => _users.IsMissing(volume);
-
-    public bool IsInUse(Volume volume) => UsersOf(volume).Any() || _inUse.Volumes.ServicesOf(volume).Any();
 
     public bool IsSuperseded(Volume volume) => VolumeReference.To(volume)
         .IsSuperseded(state.Node(volume.NodeId)?.Description.Volumes?.Find(volume.EngineName));
-
-    public string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
-        [.. tasks.Select(state.NameOf).Distinct().Order(StringComparer.Ordinal)];
 
     public IEnumerable<ClusterVolumeDto> Describe(IEnumerable<Volume> volumes) =>
         volumes.GroupBy(volume => volume.Name).Select(copies => new ClusterVolumeDto
@@ -73,12 +50,13 @@ internal sealed class VolumeView(StateSnapshot state)
             { IsIncomplete: true } => VolumeCopyDto.Incomplete,
             { IsStale: true } => VolumeCopyDto.Stale,
             _ when IsMissing(volume) => VolumeCopyDto.Missing,
-            _ => IsInUse(volume) ? VolumeCopyDto.InUse : VolumeCopyDto.Unused,
+            _ when _users.UsersOf(volume).Any() || _inUse.Volumes.ServicesOf(volume).Any() => VolumeCopyDto.InUse,
+            _ => VolumeCopyDto.Unused,
         },
         PerNode = volume.IsPerNode,
         Slots = volume.Slots,
-        UsedBy = NamesOf(UsersOf(volume)),
-        FailsOver = NamesOf(UsersOf(volume).Where(
+        UsedBy = NamesOf(_users.UsersOf(volume)),
+        FailsOver = NamesOf(_users.UsersOf(volume).Where(
             task => task.OnlyNode is null && VolumeFailover.Of(state, task.ServiceId) != FailoverPolicy.Never)),
         Operation = volume.Hold?.Reason,
         CreatedAt = volume.Meta.CreatedAt,
@@ -86,6 +64,9 @@ internal sealed class VolumeView(StateSnapshot state)
         Advice = volume.IsActive ? AdviceFor(volume) : null,
         OlderNodeWarning = CurrentCopies.OlderNodeWarning(state.Node(volume.NodeId), volume.Name),
     };
+
+    private string[] NamesOf(IEnumerable<ServiceTask> tasks) =>
+        [.. tasks.Select(state.NameOf).Distinct().Order(StringComparer.Ordinal)];
 
     private string? AdviceFor(Volume volume)
     {

@@ -53,7 +53,7 @@ internal static class VolumeWarnings
                 && VolumeMounts.IsSharedByReplicas(spec, mount);
             var isNewlyShared = isShared && (previous is null || !VolumeMounts.IsSharedByReplicas(old!.Spec, previous));
             if (isNewlyShared && !ServiceOptions.VolumeFailover.Of(spec))
-                yield return SharedByReplicas(state, name, EngineNames.Plain(name));
+                yield return SharingWarning(state, name, EngineNames.Plain(name));
         }
     }
 
@@ -89,7 +89,7 @@ internal static class VolumeWarnings
             : nodes.FirstOrDefault()?.Description.Hostname;
     }
 
-    private static string SharedByReplicas(StateSnapshot state, string key, string name) =>
+    private static string SharingWarning(StateSnapshot state, string key, string name) =>
         (state.Volumes.StartingWith($"{key}/").FirstOrDefault(row => row.Value.IsBound).Value is { } bound
             && !VolumeFailover.IsClusterDefault(state)
                 ? $"volume {name} is on node {bound.Hostname}: all replicas run there and write to the same files"

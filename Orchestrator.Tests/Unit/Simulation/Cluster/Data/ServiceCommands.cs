@@ -1,5 +1,6 @@
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Images;
 using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api;
@@ -8,7 +9,6 @@ using Orchestrator.Manager.Api.Networks;
 using Orchestrator.Manager.Api.Secrets;
 using Orchestrator.Manager.Api.Services;
 using Orchestrator.Manager.Api.Tasks;
-using Orchestrator.Manager.Api.Volumes.Paths;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 

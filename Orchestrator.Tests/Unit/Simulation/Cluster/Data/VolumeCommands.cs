@@ -2,11 +2,10 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Manager.Api;
 using Orchestrator.Manager.Api.Backups;
 using Orchestrator.Manager.Api.Common;
-using Orchestrator.Manager.Api.Volumes;
-using Orchestrator.Manager.Api.Volumes.Moves;
 
 namespace Orchestrator.Tests.Unit.Simulation.Cluster.Data;
 

@@ -10,26 +10,23 @@ internal static class PathDiagnosis
 {
     private const int MaxFindings = 20;
 
-    /// <summary>For <c>doctor</c>.</summary>
     public static IEnumerable<Finding> Of(StateSnapshot state) => (
         from bound in BoundTo(state, id => VolumeFailover.IsLost(state.Node(id)))
-        where Waits(state, bound.Service)
+        where IsPinned(state, bound.Service)
         select new Finding(Severity.Warn, "volumes", $"{bound.Location}, which is unavailable",
             $"service {PathHomes.KeyOf(bound.Service.Spec)} runs only on that node",
             $"make the node available again; or {bound.Location.Advice()}")).Take(MaxFindings);
 
     /// <summary>For a drain or the removal of the node.</summary>
-    public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node) =>
-        OfBoundPaths(state, node).Concat(UnboundPaths.Leaving(state, state.Node(node)!));
-
-    private static IEnumerable<string> OfBoundPaths(StateSnapshot state, NodeId node) =>
+    public static IEnumerable<string> WarningsFor(StateSnapshot state, NodeId node) => (
         from bound in BoundTo(state, id => id == node)
         select $"{bound.Location}, and bind mounts do not move. Service {PathHomes.KeyOf(bound.Service.Spec)} "
-            + (Waits(state, bound.Service)
+            + (IsPinned(state, bound.Service)
                 ? $"will wait. To run it elsewhere, {bound.Location.Advice()}"
-                : "will start elsewhere without this data (volume failover).");
+                : "will start elsewhere without this data (volume failover)."))
+        .Concat(UnboundPaths.WarningsFor(state, state.Node(node)!));
 
-    private static bool Waits(StateSnapshot state, Service service) =>
+    private static bool IsPinned(StateSnapshot state, Service service) =>
         VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never;
 
     private static IEnumerable<(Service Service, PathLocation Location)> BoundTo(

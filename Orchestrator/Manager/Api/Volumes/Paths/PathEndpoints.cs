@@ -107,7 +107,7 @@ internal sealed class PathEndpoints(ApiContext context)
         await RespondAsync(http, rows, []);
     }
 
-    private static List<PathUser> UsersOf(PathBindRequestDto request, StateSnapshot state, string space)
+    private static List<PathUser> UsersOf(PathBindRequestDto request, StateSnapshot state, string ns)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var (source, name) in Wire.Texts(request.Paths))
@@ -120,7 +120,7 @@ internal sealed class PathEndpoints(ApiContext context)
             // A slash would select the record of another namespace.
             if (dto?.Name is not { Length: > 0 and <= MaxPathLength } || dto.Name.Contains('/'))
                 throw ApiException.Bad("Services: each service needs a valid name");
-            var spec = ServiceSpecMapper.Read(dto) with { Namespace = space };
+            var spec = ServiceSpecMapper.Read(dto) with { Namespace = ns };
             var user = new PathUser(spec, PathHomes.HostPathsOf(spec).Where(path => names.ContainsKey(path.Source))
                 .Select(path => path with { Name = names[path.Source] }));
             var isNew = state.ServiceNamed(spec.Name) is null;
@@ -143,21 +143,19 @@ internal sealed class PathEndpoints(ApiContext context)
         Respond.JsonAsync(
             http, new BoundPathsDto { Paths = PathsOf(rows), Warnings = warnings }, PathJson.Wire.BoundPathsDto);
 
-    private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> rows)
-    {
-        var paths =
-            from row in rows
-            from path in row.Home?.Paths ?? []
-            select new BoundPathDto
-            {
-                Service = row.PlainName,
-                Source = path.Source,
-                Name = path.Name,
-                Node = row.Home!.Hostname,
-                Local = row.Home.NodeId == context.Node.Status.NodeId,
-                Writable = path.IsWritable,
-                Confirmed = row.Home.IsConfirmed,
-            };
-        return [.. paths];
-    }
+    private List<BoundPathDto> PathsOf(IEnumerable<PlacementRecord> rows) =>
+    [
+        .. from row in rows
+           from path in row.Home?.Paths ?? []
+           select new BoundPathDto
+           {
+               Service = row.PlainName,
+               Source = path.Source,
+               Name = path.Name,
+               Node = row.Home!.Hostname,
+               Local = row.Home.NodeId == context.Node.Status.NodeId,
+               Writable = path.IsWritable,
+               Confirmed = row.Home.IsConfirmed,
+           },
+    ];
 }

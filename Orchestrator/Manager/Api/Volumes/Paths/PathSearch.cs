@@ -10,14 +10,13 @@ internal static class PathSearch
 {
     private const int MaxParallel = 32;
 
-    /// <summary>For the whole search.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan TotalTimeout = TimeSpan.FromSeconds(15);
 
     /// <returns>omits nodes that do not respond in time, or run version 0.4 or earlier</returns>
     public static async Task<PathNodesDto> RunAsync(
         ManagerContext manager, ImmutableArray<string> paths, CancellationToken ct)
     {
-        using var timeout = new CancellationTokenSource(Timeout, manager.Time);
+        using var timeout = new CancellationTokenSource(TotalTimeout, manager.Time);
         using var lifetime = CancellationTokenSource.CreateLinkedTokenSource(ct, timeout.Token);
         var request = new PathStreamRequest { Paths = paths };
         var reports = new ConcurrentQueue<(string Node, PathReport Report)>();

@@ -13,7 +13,6 @@ internal static class PathVolumeAdmission
 {
     private const int MaxDepth = 16;
 
-    /// <exception cref="ApiException">a bind mount replaces such a volume or upload</exception>
     public static void Admit(StateSnapshot state, IEnumerable<Change> changes, string userAgent)
     {
         foreach (var change in changes)
@@ -53,14 +52,14 @@ internal static class PathVolumeAdmission
 
     private static IEnumerable<string> ObjectsOf(string stack, string source)
     {
-        var end = "";
+        var suffix = "";
         foreach (var part in source.Split('/', StringSplitOptions.RemoveEmptyEntries).Reverse().Take(MaxDepth))
         {
-            end = $"/{part}{end}";
-            foreach (var start in (string[])[".", "./..", "~"])
+            suffix = $"/{part}{suffix}";
+            foreach (var prefix in (string[])[".", "./..", "~"])
             {
-                yield return PathNames.ObjectOf(stack, start + end);
-                yield return PathNames.FileVolumeOf(stack, start + end);
+                yield return PathNames.ObjectOf(stack, prefix + suffix);
+                yield return PathNames.FileVolumeOf(stack, prefix + suffix);
             }
         }
     }

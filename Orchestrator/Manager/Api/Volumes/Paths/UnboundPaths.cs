@@ -24,14 +24,15 @@ internal static class UnboundPaths
             ?? $"$(swarmnet service ps {spec.Name}{Namespaces.Flag(spec.Namespace)} --format "
             + "'{{.Node}}' | head -1)";
         yield return $"path {path} is not bound to a node, so service {spec.Name} may restart on another node without "
-            + $"its data. Unless all nodes share the path, bind it once the service runs: {Binding(spec, node, path)}";
+            + "its data. Unless all nodes share the path, bind it once the service runs: "
+            + BindCommand(spec, node, path);
     }
 
     /// <summary>For a drain or the removal of the node.</summary>
-    public static IEnumerable<string> Leaving(StateSnapshot state, Node node)
+    public static IEnumerable<string> WarningsFor(StateSnapshot state, Node node)
     {
         var host = node.Description.Hostname;
-        var ids = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && IsWanted(task))
+        var ids = state.TasksOn(node.Id).Values.Where(task => task.Run == 0 && ShouldRun(task))
             .Select(task => task.ServiceId).Distinct();
         foreach (var service in ids.Select(state.Service).OfType<Service>())
         {
@@ -40,12 +41,12 @@ internal static class UnboundPaths
             var (spec, flag) = (service.Spec, Namespaces.Flag(service.Namespace));
             yield return $"path {path} is not bound to node {host}, so service {PathHomes.KeyOf(spec)} will start "
                 + "elsewhere without its data, unless all nodes share the path. To make it wait for this node: "
-                + $"swarmnet service scale {spec.Name}=0{flag} && {Binding(spec, host, path)} && "
+                + $"swarmnet service scale {spec.Name}=0{flag} && {BindCommand(spec, host, path)} && "
                 + $"swarmnet service scale -d {spec.Name}={state.ReplicasOf(service)}{flag}";
         }
     }
 
-    private static string Binding(ServiceSpec spec, string node, string path) =>
+    private static string BindCommand(ServiceSpec spec, string node, string path) =>
         $"swarmnet volume reset --node {node} {ShellWords.Quote(path)}{Namespaces.Flag(spec.Namespace)}";
 
     /// <returns>null if the service has no such path, or if something else keeps it on its node</returns>
@@ -56,7 +57,7 @@ internal static class UnboundPaths
             return null;
         var user = new PathUser(spec, PathHomes.HostPathsOf(spec).Where(path =>
             path.IsWritable && MountSources.IsData(path.Source)));
-        if (user.Paths.IsEmpty || user.IsOptedOut || user.NeedsSeveralNodes
+        if (user.Paths.IsEmpty || user.AllowsFailover || user.NeedsSeveralNodes
             || (!user.Volumes.IsEmpty && VolumeFailover.Of(state, service.Id) == FailoverPolicy.Never))
             return null;
         var hasChoice = state.Nodes.Values.Where(node => PlacementFit.Allows(node, spec)).Skip(1).Any();
@@ -65,9 +66,9 @@ internal static class UnboundPaths
 
     private static Node[] NodesOf(StateSnapshot state, ServiceId id) =>
     [
-        .. state.TasksOf(id).Values.Where(IsWanted).Select(task => task.NodeId).OfType<NodeId>().Distinct()
+        .. state.TasksOf(id).Values.Where(ShouldRun).Select(task => task.NodeId).OfType<NodeId>().Distinct()
             .Select(state.Node).OfType<Node>().Take(2),
     ];
 
-    private static bool IsWanted(ServiceTask task) => task.Desired <= TaskState.Complete;
+    private static bool ShouldRun(ServiceTask task) => task.Desired <= TaskState.Complete;
 }

@@ -3,7 +3,7 @@ using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
 using Orchestrator.Manager.Api.Common;
 
-namespace Orchestrator.Manager.Api.Volumes.Moves;
+namespace Orchestrator.Manager.Api.Volumes;
 
 internal static class VolumeMoveMapper
 {

@@ -1,10 +1,9 @@
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Manager.Api.Volumes.Paths;
+namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Binds the project paths (relative bind mounts) of one deployment to nodes. The node of a service's paths is its
@@ -14,7 +13,7 @@ namespace Orchestrator.Manager.Api.Volumes.Paths;
 /// <param name="state">the view of the stack's namespace</param>
 /// <param name="origin">the node that has the project folder, or is most likely to</param>
 /// <param name="isLocal">the client has seen the folder on that node</param>
-internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
+public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, DateTimeOffset now)
 {
     private const int MaxAlternatives = 20;
     private const int MaxEarlierPaths = 50;
@@ -33,7 +32,7 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         var user = new PathUser(spec, PathHomes.HostPathsOf(spec));
         var home = PathHomes.RecordsIn(state, spec.Namespace).Select(row => row.Home!).FirstOrDefault(
             item => item.IsConfirmed && item.Paths.Any(user.Overlaps) && MayRunOn(state.Node(item.NodeId), user));
-        if (home is null || user.IsOptedOut || user.NeedsSeveralNodes)
+        if (home is null || user.AllowsFailover || user.NeedsSeveralNodes)
             return [];
         home = home with { Paths = user.Paths.RemoveAll(path => !home.Overlaps(path.Source)) };
         return PlacementRecords.Changes(state, [PlacementRecords.RowOf(state, spec, now) with { Home = home }], now);
@@ -41,11 +40,11 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
 
     public IEnumerable<Change> Bind(IReadOnlyList<PathUser> users)
     {
-        foreach (var user in users.Where(u => u is { NeedsSeveralNodes: true, IsOptedOut: false, Paths: [_, ..] }))
+        foreach (var user in users.Where(u => u is { NeedsSeveralNodes: true, AllowsFailover: false, Paths: [_, ..] }))
             if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
                 Warnings.Add($"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
-                    + "each node needs its own copy. For a file, use a config instead");
-        foreach (var group in PathUser.Groups(users.Where(user => !user.IsOptedOut && !user.NeedsSeveralNodes)))
+                    + "each node needs its atOrigin copy. For a file, use a config instead");
+        foreach (var group in PathUser.Groups(users.Where(user => !user.AllowsFailover && !user.NeedsSeveralNodes)))
         {
             var unbound = group.Where(user => !TryKeepHome(user) && !KeepsPlacement(user)).ToList();
             // Services with the fewest eligible nodes choose first, and the others join them.
@@ -97,28 +96,24 @@ internal sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal,
         // A service that has dropped its paths keeps their record, in case it mounts them again.
         if (user.Paths.IsEmpty && PathHomes.StoredFor(state, user.Spec) is { IsConfirmed: true })
             return;
-        var own = HomeOn(origin) with { Paths = user.Paths };
+        var atOrigin = HomeOn(origin) with { Paths = user.Paths };
         var stored = PathHomes.RecordsIn(state, user.Spec.Namespace)
             .Where(row => row.Home!.IsConfirmed || state.ServiceNamed(row.PlainName) is not null);
         var sharers = _rows.Values.UnionBy(stored, row => row.Key)
             .Where(row => row.Key != user.Key && row.Home!.Paths.Any(user.Overlaps))
-            .OrderBy(row => !PathHomes.ShareData(own, row.Home!)).ToList();
-        var anchors = DataNodesOf(user).Select(HomeOn)
+            .OrderBy(row => !PathHomes.ShareData(atOrigin, row.Home!)).ToList();
+        var candidates = DataNodesOf(user).Select(HomeOn)
             .Concat(sharers.Select(row => row.Home!))
             .Concat(group.Select(other => _rows.GetValueOrDefault(other.Key)?.Home).OfType<PathHome>())
             .Concat(group.SelectMany(DataNodesOf).Select(HomeOn));
-        var home = anchors.FirstOrDefault(item => MayRunOn(state.Node(item.NodeId), user)) ?? NewHome(user, group);
+        var home = candidates.FirstOrDefault(item => MayRunOn(state.Node(item.NodeId), user)) ?? NewHome(user, group);
         Put(user, home with { Paths = user.Paths });
-        if (!user.Paths.IsEmpty)
-            AddWarnings(user, home, own, sharers);
-    }
-
-    private void AddWarnings(PathUser user, PathHome home, PathHome own, List<PlacementRecord> sharers)
-    {
+        if (user.Paths.IsEmpty)
+            return;
         var (name, source) = (user.Spec.Name, user.Paths[0].Source);
-        if (sharers.Find(row => row.Home!.NodeId != home.NodeId && PathHomes.ShareData(own, row.Home)) is { } apart)
-            Warnings.Add($"{name} and {apart.PlainName} mount the same path, but constraints or volumes keep them on "
-                + $"nodes {home.Hostname} and {apart.Home!.Hostname}: they will not see each other's files");
+        if (sharers.Find(row => row.Home!.NodeId != home.NodeId && PathHomes.ShareData(atOrigin, row.Home)) is { } peer)
+            Warnings.Add($"{name} and {peer.PlainName} mount the same path, but constraints or volumes keep them on "
+                + $"nodes {home.Hostname} and {peer.Home!.Hostname}: they will not see each other's files");
         foreach (var nodes in user.NodesWithContent.Where(nodes => !nodes.Contains(home.Hostname)))
             Warnings.Add($"{name} starts on node {home.Hostname}, but {nodes.Key} has content only on "
                 + $"{string.Join(", ", nodes)}. To use that data, run: swarmnet volume reset --node {nodes.First()} "

@@ -1,9 +1,8 @@
-using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
 
-namespace Orchestrator.Manager.Api.Volumes;
+namespace Orchestrator.Control.Volumes;
 
 /// <summary>
 /// Decides the changes of <c>volume rm</c> and <c>volume reset</c>. Pure; use one instance per decision. A copy is a
@@ -11,10 +10,10 @@ namespace Orchestrator.Manager.Api.Volumes;
 /// data. A hold reserves a copy for a move, a backup or a restore.
 /// </summary>
 /// <param name="name">in the form of <see cref="Volume.Name"/></param>
-internal sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
+public sealed class VolumeWrites(StateSnapshot state, string name, string requestId, DateTimeOffset now)
 {
-    private readonly string _label = EngineNames.Plain(name);
-    private readonly VolumeView _view = new(state);
+    private readonly string _plainName = EngineNames.Plain(name);
+    private readonly VolumeUsers _users = new(state);
     private readonly VolumeDraft _draft = new(state, now);
 
     /// <summary>Requests the deletion of the data. A record is removed once its node confirms the deletion.</summary>
@@ -29,20 +28,20 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
                 ? copy.IsIncomplete && copy.EngineName == incomplete
                 : !onlyStale || (copy.IsStale && copy is not { IsIncomplete: true, Hold: null })).ToArray();
         if (copies.Length == 0)
-            throw _draft.CopiesOf(name).Count == 0 ? VolumeView.NotFound(name) : ApiException.Missing(
-                $"volume {_label} has no such copy: see swarmnet volume ls");
+            throw _draft.CopiesOf(name).Count == 0 ? VolumeRefusals.NotFound(name) : BackupRunException.Missing(
+                $"volume {_plainName} has no such copy: see swarmnet volume ls");
         var inUse = new InUse(state);
         var needs = force && !onlyStale ? inUse.VolumesUnlessScaledToZero : inUse.Volumes;
         if (copies.Select(needs.RefusalFor).FirstOrDefault(text => text is not null) is { } refusal)
-            throw ApiException.Conflict(refusal, ErrorCodes.InUse);
+            throw BackupRunException.InUse(refusal);
         foreach (var copy in copies.Where(copy => copy.Removal.Length == 0))
             if (state.Node(copy.NodeId) is not { } host)
                 _draft.Delete(copy);
             else if (host.Description.Abilities.HasFlag(AgentAbilities.Volumes))
                 _draft.Put(copy with { Removal = $"{requestId}/{copy.Id}", Warning = "" });
-            else
-                throw ApiException.Conflict($"volume {_label} is on node {copy.Hostname}, which cannot remove volumes: "
-                    + "it needs this version of swarmnet");
+            else // version 0.2 or earlier
+                throw BackupRunException.Conflict($"volume {_plainName} is on node {copy.Hostname}, which cannot "
+                    + "remove volumes: it needs this version of swarmnet");
         // After a cluster restore, the state may have only stale copies of a name that a service needs.
         var isWholeName = node is null && !onlyStale && incomplete is null
             && !needs.ServicesOf(copies[0] with { IsStale = false, IsPerNode = false, Removal = "" }).Any();
@@ -53,14 +52,14 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <summary>The next task starts on a new, empty copy. No data is deleted.</summary>
     public IEnumerable<Change> Reset()
     {
-        RequireNoHold(_draft.CopiesOf(name));
-        // Tasks also wait for copies that were created by hand, which have no row yet.
+        VolumeRefusals.RequireNoHold(_draft.CopiesOf(name));
+        // Tasks also wait for copies that were created by hand, which have no record yet.
         if (_draft.CopiesOf(name).Count == 0)
             foreach (var node in state.Nodes.Values.Where(n => n.Description.Volumes?.Find(name)?.IsLocal == true))
                 _draft.Put(_draft.New(name, node, requestId + node.Key) with { IsStale = true, IsCreated = true });
         if (_draft.CopiesOf(name).Count == 0)
-            throw VolumeView.NotFound(name);
-        var replaced = Replaceable();
+            throw VolumeRefusals.NotFound(name);
+        var replaced = CopiesToReplace();
         Release(replaced);
         return [.. _draft.Changes, .. Evictions(replaced)];
     }
@@ -69,13 +68,14 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// <param name="chosen">engine name of the copy; empty for the default</param>
     public IEnumerable<Change> ResetTo(Node node, string chosen = "")
     {
-        RequireNoHold(_draft.CopiesOf(name));
+        VolumeRefusals.RequireNoHold(_draft.CopiesOf(name));
         var target = FindTarget(node, chosen);
         if (target is null && chosen.Length > 0)
-            throw ApiException.Missing($"volume {_label} has no copy {chosen} on node {node.Description.Hostname}");
+            throw BackupRunException.Missing(
+                $"volume {_plainName} has no copy {chosen} on node {node.Description.Hostname}");
         if (target is not { Removal.Length: 0 })
-            throw ApiException.Conflict($"node {node.Description.Hostname} has no local volume {_label}: create it "
-                + "there with docker volume create" + (name == _label ? "" : $" {name}")
+            throw BackupRunException.Conflict($"node {node.Description.Hostname} has no local volume {_plainName}: "
+                + "create it there with docker volume create" + (name == _plainName ? "" : $" {name}")
                 + ", and copy the data into it first");
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
         var isBound = active.Any(copy => copy.IsBound) || active.All(copy => copy.Slots.IsEmpty);
@@ -83,7 +83,7 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
         if (isBound)
             superseded = active.Where(copy => copy.IsBound || !copy.Slots.IsEmpty);
         else if (!target.IsActive)
-            superseded = Replaceable();
+            superseded = CopiesToReplace();
         var replaced = superseded.Union(active.Where(copy => copy.NodeId == node.Id))
             .Where(copy => copy.Key != target.Key).ToArray();
         Release(replaced);
@@ -93,25 +93,24 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
             Warning = "",
             Slots = [.. target.Slots.Union(replaced.SelectMany(copy => copy.Slots))],
         });
-        return [.. _draft.Changes, .. Evictions(_view.IsMissing(target) ? [.. replaced, target] : replaced)];
+        return [.. _draft.Changes, .. Evictions(_users.IsMissing(target) ? [.. replaced, target] : replaced)];
     }
 
     /// <returns>the chosen copy, or else the best complete one, among those that exist on the node</returns>
-    private Volume? FindTarget(Node node, string chosen)
-    {
-        return _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
-            .Append(Unrecorded(node, chosen)).Where(copy => Exists(copy.EngineName))
+    private Volume? FindTarget(Node node, string chosen) =>
+        _draft.CopiesOf(name).Where(copy => copy.NodeId == node.Id)
+            .Append(Unrecorded(node, chosen)).Where(copy => Exists(node, copy.EngineName))
             .Where(copy => chosen.Length > 0
                 ? copy.EngineName == chosen
                 : !_draft.CopiesOf(name).Any(other => other.Key == copy.Key && other.IsIncomplete))
             // An active copy that exists but counts as missing has just been restored by hand.
-            .MaxBy(copy => (copy.IsActive && _view.IsMissing(copy), copy.EngineName == name, copy.IsActive));
+            .MaxBy(copy => (copy.IsActive && _users.IsMissing(copy), copy.EngineName == name, copy.IsActive));
 
-        // An older agent reports no inventory, so the volume is assumed to exist.
-        bool Exists(string engineName) => !node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
-            ? node.Description.RunsImages
-            : node.Description.Volumes?.Find(engineName) is { IsLocal: true };
-    }
+    /// <summary>Version 0.2 and earlier report no inventory, so the volume is assumed to exist.</summary>
+    private static bool Exists(Node node, string engineName) =>
+        node.Description.Abilities.HasFlag(AgentAbilities.Volumes)
+            ? node.Description.Volumes?.Find(engineName) is { IsLocal: true }
+            : node.Description.RunsImages;
 
     /// <summary>A record for a copy that was created by hand, or that a restored state lacks.</summary>
     private Volume Unrecorded(Node node, string engineName)
@@ -121,21 +120,26 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     }
 
     /// <summary>If some copies are unavailable, the healthy ones of other replicas stay.</summary>
-    private Volume[] Replaceable()
+    private Volume[] CopiesToReplace()
     {
         var active = _draft.CopiesOf(name).Where(copy => copy.IsActive).ToArray();
-        var unavailable = active.Where(copy => _view.IsMissing(copy)
+        var unavailable = active.Where(copy => _users.IsMissing(copy)
             || ((copy.IsBound || !copy.Slots.IsEmpty) && VolumeFailover.IsLost(state.Node(copy.NodeId)))).ToArray();
         return unavailable.Length == 0
             ? active
-            : [.. unavailable.Union(active.Where(copy => copy.Slots.IsEmpty && !_view.UsersOf(copy).Any()))];
+            : [.. unavailable.Union(active.Where(copy => copy.Slots.IsEmpty && !_users.UsersOf(copy).Any()))];
     }
 
     private void Release(Volume[] copies)
     {
-        RequireNoUsers(copies.SelectMany(_view.UsersOf).Where(task =>
-            task.Status.State is TaskState.Starting or TaskState.Running
-            && state.Node(task.NodeId!.Value) is { IsDown: false }));
+        var running = copies.SelectMany(_users.UsersOf)
+            .Where(task => task.Status.State is TaskState.Starting or TaskState.Running
+                && state.Node(task.NodeId!.Value) is { IsDown: false })
+            .Select(state.NameOf).Distinct().Order(StringComparer.Ordinal).ToArray();
+        if (running.Length > 0)
+            throw BackupRunException.InUse($"volume {_plainName} is in use by task {running[0]}"
+                + (running.Length > 1 ? $" and {running.Length - 1} more" : "")
+                + ": remove the service or scale it to 0 first");
         foreach (var copy in copies)
             _draft.Put(copy with { IsStale = true, Slots = [] });
     }
@@ -146,25 +150,11 @@ internal sealed class VolumeWrites(StateSnapshot state, string name, string requ
     /// </summary>
     private IEnumerable<Change> Evictions(Volume[] copies)
     {
-        var users = copies.SelectMany(_view.UsersOf).Where(task => task.Status.State.HoldsResources()).ToList();
+        var users = copies.SelectMany(_users.UsersOf).Where(task => task.Status.State.HoldsResources()).ToList();
         var permit = StopPermit.Unconditional(state, StopCause.OutdatedCopy, now);
         var down = users.Select(task => task.NodeId).Distinct().Select(id => state.Node(id!.Value))
             .OfType<Node>().Where(node => node.IsDown);
-        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_label} was reset")))
+        return users.Select(task => Change.Update(permit.Evict(task, $"volume {_plainName} was reset")))
             .Concat(down.Select(Change.Require));
-    }
-
-    public static void RequireNoHold(IEnumerable<Volume> copies)
-    {
-        if (copies.Select(VolumeHolds.TextOf).FirstOrDefault(text => text is not null) is { } text)
-            throw ApiException.Conflict($"{text}: wait until that has finished, or cancel it", ErrorCodes.InUse);
-    }
-
-    private void RequireNoUsers(IEnumerable<ServiceTask> users)
-    {
-        if (_view.NamesOf(users) is [var first, .. var others])
-            throw ApiException.Conflict($"volume {_label} is in use by task {first}"
-                + (others.Length > 0 ? $" and {others.Length} more" : "")
-                + ": remove the service or scale it to 0 first", ErrorCodes.InUse);
     }
 }

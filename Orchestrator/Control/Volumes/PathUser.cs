@@ -1,11 +1,10 @@
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
-namespace Orchestrator.Manager.Api.Volumes.Paths;
+namespace Orchestrator.Control.Volumes;
 
-/// <summary>A service that is being deployed, with the project paths that it mounts.</summary>
-internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
+/// <summary>A service that is being deployed, with the project paths (relative bind mounts) that it mounts.</summary>
+public sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
 {
     public ServiceSpec Spec => spec;
 
@@ -24,7 +23,7 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
     public ILookup<string, string> NodesWithContent { get; private init; } =
         Array.Empty<string>().ToLookup(source => source);
 
-    public bool IsOptedOut => ServiceOptions.VolumeFailover.Of(spec);
+    public bool AllowsFailover => ServiceOptions.VolumeFailover.Of(spec);
 
     /// <summary>Whether the spec prevents all tasks from running on one node.</summary>
     public bool NeedsSeveralNodes
@@ -42,16 +41,16 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
     /// <summary>Groups the services that must share a node because of paths, volumes or shared namespaces.</summary>
     public static IEnumerable<List<PathUser>> Groups(IEnumerable<PathUser> users)
     {
-        var rest = users.ToList();
-        while (rest.Find(user => !user.Paths.IsEmpty) is { } first)
+        var remaining = users.ToList();
+        while (remaining.Find(user => !user.Paths.IsEmpty) is { } first)
         {
-            rest.Remove(first);
+            remaining.Remove(first);
             List<PathUser> group = [first];
-            for (var at = 0; at < group.Count; at++)
+            for (var i = 0; i < group.Count; i++)
             {
-                var linked = rest.ToLookup(group[at].IsLinkedTo);
+                var linked = remaining.ToLookup(group[i].IsLinkedTo);
                 group.AddRange(linked[true]);
-                rest = [.. linked[false]];
+                remaining = [.. linked[false]];
             }
             yield return group;
         }
@@ -60,19 +59,20 @@ internal sealed class PathUser(ServiceSpec spec, IEnumerable<ProjectPath> paths)
     /// <param name="absolute">for each source, the host names of the nodes where it has content</param>
     public PathUser WithAbsolutePaths(IReadOnlyDictionary<string, IReadOnlyList<string>> absolute)
     {
-        var own = PathHomes.HostPathsOf(spec).Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes)
-            .ToList();
-        return new(spec, Paths.UnionBy(own, path => path.Source))
+        var mounted = PathHomes.HostPathsOf(spec)
+            .Where(path => absolute.ContainsKey(path.Source) && !NeedsSeveralNodes).ToList();
+        return new(spec, Paths.UnionBy(mounted, path => path.Source))
         {
-            NodesWithContent = own.SelectMany(path => absolute[path.Source] ?? [], (path, node) => (path.Source, node))
+            NodesWithContent = mounted
+                .SelectMany(path => absolute[path.Source] ?? [], (path, node) => (path.Source, node))
                 .ToLookup(pair => pair.Source, pair => pair.node),
         };
     }
 
     public bool Overlaps(ProjectPath other) => Paths.Any(path => MountSources.Overlap(path.Source, other.Source));
 
-    private bool IsLinkedTo(PathUser other) =>
-        other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any() || Follows(other) || other.Follows(this);
+    private bool IsLinkedTo(PathUser other) => other.Paths.Any(Overlaps) || Volumes.Intersect(other.Volumes).Any()
+        || DependsOn(other) || other.DependsOn(this);
 
-    private bool Follows(PathUser other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);
+    private bool DependsOn(PathUser other) => Dependencies.Of(spec).Any(one => one.Service == other.Spec.Name);
 }

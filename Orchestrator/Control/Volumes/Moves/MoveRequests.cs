@@ -1,25 +1,23 @@
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
-using Orchestrator.Control.Volumes.Moves;
 
-namespace Orchestrator.Manager.Api.Volumes.Moves;
+namespace Orchestrator.Control.Volumes.Moves;
 
 /// <summary>Starts and cancels volume moves. A hold reserves a volume for a move, backup or restore. Pure.</summary>
-internal static class MoveRequests
+public static class MoveRequests
 {
     /// <param name="name">in the form of <see cref="Volume.Name"/></param>
     /// <param name="source">null if the volume has one copy</param>
-    /// <exception cref="ApiException">the move is not possible</exception>
     public static ImmutableArray<Change> Start(
         StateSnapshot state, string name, Node? source, Node target, string id, DateTimeOffset now)
     {
         var copy = SourceOf(new VolumeDraft(state, now).CopiesOf(name), name, source);
         if (copy.NodeId == target.Id)
-            throw ApiException.Conflict($"volume {copy.PlainName} is already on node {copy.Hostname}");
+            throw BackupRunException.Conflict($"volume {copy.PlainName} is already on node {copy.Hostname}");
         var group = new MoveGroup(state, [copy], now);
-        VolumeWrites.RequireNoHold(group.Copies);
+        VolumeRefusals.RequireNoHold(group.Copies);
         return (group.Obstacle() ?? group.RefusalBy(target)) is { } reason
-            ? throw ApiException.Conflict($"cannot move volume {copy.PlainName}: {reason}")
+            ? throw BackupRunException.Conflict($"cannot move volume {copy.PlainName}: {reason}")
             : MoveRecords.Begin(state, group, target, MoveRecords.RowOf(group, id, now));
     }
 
@@ -28,25 +26,26 @@ internal static class MoveRequests
         MoveRecords.AllIn(state).Where(move => !move.IsOver && move.Volumes.Contains(name))
             .Where(move => source is null || source.Id == move.Source).ToArray() switch
         {
-            [] => throw ApiException.Missing($"volume {EngineNames.Plain(name)} is not being moved"),
-            [{ IsBeforeSwitch: false } move] => throw ApiException.Conflict(
+            [] => throw BackupRunException.Missing($"volume {EngineNames.Plain(name)} is not being moved"),
+            [{ IsBeforeSwitch: false } move] => throw BackupRunException.Conflict(
                 $"volume {EngineNames.Plain(name)} is already on node {move.TargetName}: move it back instead"),
             [var move] => [Change.Update(move with { Meta = move.Meta.Touched(now), IsCancelRequested = true })],
-            _ => throw ApiException.Conflict(
+            _ => throw BackupRunException.Conflict(
                 $"several copies of volume {EngineNames.Plain(name)} are being moved: select one with --from"),
         };
 
     private static Volume SourceOf(IReadOnlyList<Volume> copies, string name, Node? source)
     {
-        var shown = EngineNames.Plain(name);
+        var plainName = EngineNames.Plain(name);
         var active = copies.Where(copy => copy.IsActive && (source is null || copy.NodeId == source.Id)).ToList();
         return active.Find(copy => copy.IsBound) ?? active switch
         {
             [var only] => only,
-            [] when copies.Count == 0 => throw VolumeView.NotFound(name),
-            [] => throw ApiException.Missing($"volume {shown} has no current copy"
+            [] when copies.Count == 0 => throw VolumeRefusals.NotFound(name),
+            [] => throw BackupRunException.Missing($"volume {plainName} has no current copy"
                 + $"{(source is null ? "" : $" on node {source.Description.Hostname}")}: see swarmnet volume ls"),
-            _ => throw ApiException.Conflict($"volume {shown} has copies on several nodes: select one with --from"),
+            _ => throw BackupRunException.Conflict(
+                $"volume {plainName} has copies on several nodes: select one with --from"),
         };
     }
 }

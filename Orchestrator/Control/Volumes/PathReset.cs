@@ -1,27 +1,26 @@
-using Orchestrator.Contracts;
+using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
-using Orchestrator.Control.Volumes;
 using Orchestrator.Core.Names;
 
-namespace Orchestrator.Manager.Api.Volumes.Paths;
+namespace Orchestrator.Control.Volumes;
 
 /// <summary>
-/// Decides <c>volume reset</c> for a host path and all paths below it. A home is the node they are bound to. Pure.
+/// Decides <c>volume reset</c> for a host path and all paths below it. A home is the node they are bound to.
+/// Pure: each method returns the changed records.
 /// </summary>
 /// <param name="state">the view of the namespace</param>
 /// <param name="path">normalized</param>
-internal sealed class PathReset(StateSnapshot state, string space, string path, DateTimeOffset now)
+public sealed class PathReset(StateSnapshot state, string ns, string path, DateTimeOffset now)
 {
     /// <summary>Also binds services that mount the path and have no binding yet.</summary>
-    /// <returns>the changed records</returns>
     public List<PlacementRecord> BindTo(Node node)
     {
-        var all = Adopted(node).UnionBy(PathHomes.RecordsIn(state, space), row => row.Key).ToList();
-        var named = Named(all);
+        var all = NewBindings(node).UnionBy(PathHomes.RecordsIn(state, ns), row => row.Key).ToList();
+        var matching = Matching(all);
         // Copies on several nodes hold different data, so only the unavailable ones are replaced.
-        if (named.DistinctBy(row => row.Home!.NodeId).Skip(1).Any() && named.Exists(IsLost))
-            named = named.FindAll(IsLost);
-        var rows = PathHomes.WithSharers(named, all);
+        if (matching.DistinctBy(row => row.Home!.NodeId).Skip(1).Any() && matching.Exists(IsLost))
+            matching = matching.FindAll(IsLost);
+        var rows = PathHomes.WithSharers(matching, all);
         foreach (var service in rows.Select(row => state.ServiceNamed(row.PlainName)).OfType<Service>())
             RequireStopped(service, node);
         return rows.ConvertAll(row => row with { Home = row.Home!.ConfirmedOn(node) });
@@ -30,13 +29,12 @@ internal sealed class PathReset(StateSnapshot state, string space, string path, 
     }
 
     /// <summary>The next deployment binds the path again.</summary>
-    /// <returns>the changed records</returns>
     public List<PlacementRecord> Unbind()
     {
-        var rows = Named(PathHomes.RecordsIn(state, space));
+        var rows = Matching(PathHomes.RecordsIn(state, ns));
         if (rows.Find(row => state.ServiceNamed(row.PlainName) is not null) is { } used)
-            throw ApiException.Conflict(
-                $"path {path} belongs to service {used.PlainName}: choose its new node with --node", ErrorCodes.InUse);
+            throw BackupRunException.InUse(
+                $"path {path} belongs to service {used.PlainName}: choose its new node with --node");
         return rows.ConvertAll(row =>
         {
             var kept = row.Home!.Paths.RemoveAll(item => MountSources.Overlap(item.Source, path));
@@ -44,20 +42,20 @@ internal sealed class PathReset(StateSnapshot state, string space, string path, 
         });
     }
 
-    private List<PlacementRecord> Named(IEnumerable<PlacementRecord> rows)
+    private List<PlacementRecord> Matching(IEnumerable<PlacementRecord> rows)
     {
-        var named = rows.Where(row => row.Home!.Overlaps(path)).ToList();
-        return named.Count > 0
-            ? named
-            : throw ApiException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
+        var matching = rows.Where(row => row.Home!.Overlaps(path)).ToList();
+        return matching.Count > 0
+            ? matching
+            : throw BackupRunException.Missing($"path {path} is not bound to a node: give the source of a bind mount");
     }
 
-    private IEnumerable<PlacementRecord> Adopted(Node node) =>
+    private IEnumerable<PlacementRecord> NewBindings(Node node) =>
         from service in state.Services.Values
         where PathHomes.Of(state, service.Spec) is null
         let user = new PathUser(
             service.Spec, PathHomes.HostPathsOf(service.Spec).Where(item => MountSources.Overlap(item.Source, path)))
-        where user is { Paths.IsEmpty: false, IsOptedOut: false, NeedsSeveralNodes: false }
+        where user is { Paths.IsEmpty: false, AllowsFailover: false, NeedsSeveralNodes: false }
         select PlacementRecords.RowOf(state, service.Spec, now) with
         {
             Home = new PathHome { NodeId = node.Id, Paths = user.Paths },
@@ -69,9 +67,9 @@ internal sealed class PathReset(StateSnapshot state, string space, string path, 
         foreach (var task in state.TasksOf(service.Id).Values)
             if (task.Status.State.HoldsResources() && task.NodeId is { } id && id != target.Id
                 && state.Node(id) is { IsDown: false } node)
-                throw ApiException.Conflict(
+                throw BackupRunException.InUse(
                     $"task {state.NameOf(task)} still runs on node {node.Description.Hostname}. Stop it before you "
                     + $"copy its data: drain the node, or run swarmnet service scale {service.Spec.Name}=0"
-                    + Namespaces.Flag(space), ErrorCodes.InUse);
+                    + Namespaces.Flag(ns));
     }
 }

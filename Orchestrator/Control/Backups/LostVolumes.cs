@@ -1,0 +1,91 @@
+using Orchestrator.Control.Nodes;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>
+/// Decides which volumes of a dead node <c>node replace</c> restores in one namespace. A copy is a volume's record for
+/// one node; its lineage changes when a reset or a failover replaces the data. Pure.
+/// </summary>
+public sealed class LostVolumes(StateSnapshot state, string ns, NodeId node)
+{
+    private readonly BackupCatalog _catalog = new(state);
+    private readonly VolumeUsers _users = new(state);
+
+    private IEnumerable<Volume> Copies => state.VolumesOn(node).Where(copy => copy.Namespace == ns)
+        .OrderBy(copy => OpenRestoreOf(state, copy.PlainName) is null);
+
+    /// <param name="state">scoped to one namespace</param>
+    public static BackupRun? OpenRestoreOf(StateSnapshot state, string volume) => state.All(StoredKinds.BackupRuns)
+        .Values.FirstOrDefault(run => run is { IsRestore: true, IsOver: false } && run.Volume == volume);
+
+    /// <summary>The copies to restore, grouped by the tasks that share them.</summary>
+    public IEnumerable<List<Volume>> Groups(DateTimeOffset now)
+    {
+        // A restore in progress comes last: its task may wait for a volume whose restore has not been started.
+        var remaining = Copies.Where(copy => copy.IsActive || copy.Hold is { IsLoading: true })
+            .OrderBy(copy => copy.IsStale).ToList();
+        while (remaining is [var first, ..])
+        {
+            var together = new MoveGroup(state, [first], now).Copies;
+            var group = remaining.FindAll(copy => together.Any(other => other.Key == copy.Key));
+            remaining.RemoveAll(group.Contains);
+            yield return group;
+        }
+    }
+
+    public string? SkipReason(Volume copy)
+    {
+        var arguments = EngineNames.Arguments(copy.Name);
+        if (OpenRestoreOf(state, copy.PlainName) is not null)
+            return null;
+        if (copy is { IsPerNode: true, Slots.IsEmpty: true })
+            return "each node has its own copy";
+        var policy = _catalog.PolicyOf(copy.Namespace, copy.PlainName);
+        if (ReplicaVolumes.IsMember(state, copy))
+        {
+            var text = $"it belongs to a replica. If the members replicate, {ReplicaVolumes.Advice(state, copy)}";
+            return policy is null || copy.IsPerNode || ReplicaVolumes.IsReplicated(state, copy)
+                ? text
+                : $"{text}; if they are independent: swarmnet volume restore {arguments}";
+        }
+        return policy is null ? $"it has no backup. To give up its data, {VolumeAdvice.StartEmpty(arguments)}" : null;
+    }
+
+    /// <returns>a new run, the one in progress, or null if the volume has left the node</returns>
+    public (BackupRun? Run, Change[] Changes) Restore(string volume, string hostname, Func<BackupRun> createRun)
+    {
+        if (state.Node(node) is not null)
+            throw BackupRunException.Conflict($"node {hostname} must be removed before its volumes are restored");
+        var run = OpenRestoreOf(state, volume);
+        var lost = Array.Find(BackupCatalog.ActiveCopies(state, ns, volume), copy => copy.NodeId == node);
+        if (run is not null || lost is null)
+            return (run, []);
+        run = createRun();
+        // Updating the volume makes a concurrent request conflict. A second restore would discard newer writes.
+        return (run, [Change.Create(run), Change.Update(lost)]);
+    }
+
+    public IEnumerable<string> Warnings() => Copies.Where(WasReplaced).Select(copy =>
+        $"volume {copy.PlainName} was reset or has failed over, and keeps its current data. To return to its "
+        + $"backup: swarmnet volume restore {EngineNames.Arguments(copy.Name)}");
+
+    public bool IsNeeded(Volume copy) =>
+        copy.IsStale || _users.UsersOf(copy).Any(user => user.OnlyNode is null && !HasServingTask(user.ServiceId));
+
+    public BackupRun? LastBackupOf(string volume) => LastBackupNamed(_catalog.SavedAs(ns, volume));
+
+    /// <summary>The newest backup holds this copy's data, but a reset or a failover has replaced the copy.</summary>
+    private bool WasReplaced(Volume copy) => copy is { IsStale: true, IsIncomplete: false }
+        && LastBackupNamed(copy.PlainName)?.Lineage == copy.Lineage
+        && CurrentCopies.Of(state, copy.Name).All(current => current.Lineage != copy.Lineage);
+
+    private BackupRun? LastBackupNamed(string volume) =>
+        _catalog.BackupsOf(ns, volume).LastOrDefault(run => run.Phase == BackupPhase.Succeeded);
+
+    private bool HasServingTask(ServiceId service) =>
+        state.TasksOf(service).Values.Any(task => task.Status.Serves && !NodeFitness.IsLost(state, task));
+}

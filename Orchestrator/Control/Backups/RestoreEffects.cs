@@ -1,0 +1,48 @@
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The side effects of a restore. Siblings are volumes that the same tasks write to. Pure.</summary>
+public static class RestoreEffects
+{
+    /// <summary>The other volumes that the run may replace. Its snapshot, which is chosen later, decides.</summary>
+    public static string[] SiblingsOf(StateSnapshot state, BackupRun run) =>
+        run.IsAlone || !run.Settings.Command.IsEmpty || state.Level < Formats.DataSafety
+            ? []
+            : [.. new VolumeSiblings(state, run.Namespace).Connected(run.Volume, _ => true)];
+
+    /// <summary>The warnings are in the response, because a client may not wait for the run.</summary>
+    public static IEnumerable<string> WarningsOf(StateSnapshot state, BackupRun run) =>
+        SiblingsOf(state, run) is { Length: > 0 } siblings
+            ? HazardsOf(state, run).Prepend(
+                $"if they were saved in the same stop, these volumes are restored too: {string.Join(", ", siblings)}")
+            : HazardsOf(state, run);
+
+    public static IEnumerable<string> HazardsOf(StateSnapshot state, BackupRun run)
+    {
+        if (run is { Settings.Command.IsEmpty: false, LoadsNewCopy: false })
+            yield return "the dump overwrites the data in the running task, because the volume is replicated or cannot "
+                + "be copied" + (new BackupCatalog(state).PolicyOf(run.Namespace, run.Volume) is
+                    { Settings.Command.IsEmpty: false } ? ". The present data is dumped first" : "");
+        if (run.Member is not null || run.NodeId is not { } id || state.Node(id) is not { } target)
+            yield break;
+        var copies = BackupCatalog.ActiveCopies(state, run.Namespace, run.Volume);
+        if (copies is [var member] && ReplicaVolumes.IsMember(state, member))
+            yield return $"volume {run.Volume} belongs to one of several replicas, and only that one returns to older "
+                + "data. This can damage software that replicates its data";
+        if (run is { LoadsNewCopy: true, CopiesFiles: false, UsesScratchService: false } && copies is [var present]
+            && state.Node(present.NodeId) is { IsDown: false } && !new VolumeUsers(state).IsMissing(present))
+            yield return "the new copy gets only what the dump has. The present files stay as a stale copy";
+        if (run.LoadsNewCopy && copies is [var lost] && LoadReadiness.WriterOf(state, lost) is { } writer
+            && (!target.Description.RunsImages
+                || state.SpecOf(writer).Template.Networks.Any(joined => joined.Network == NodeNetworks.Host)))
+            yield return $"task {state.NameOf(writer)} may listen on the address of node "
+                + $"{target.Description.Hostname} while the dump is loaded: stop the clients that connect there";
+        if (new RestoreTargets(state, run.Namespace, run.Volume).RefusalBy(target) is { } refusal)
+            yield return $"the volume's tasks will wait after the restore, because {refusal}";
+        foreach (var copy in copies)
+            if (CurrentCopies.OlderNodeWarning(state.Node(copy.NodeId), copy.Name) is { } warning)
+                yield return warning;
+    }
+}

@@ -1,0 +1,183 @@
+using Orchestrator.Control.Safety;
+using Orchestrator.Control.Store;
+using Orchestrator.Control.Volumes;
+
+namespace Orchestrator.Control.Backups;
+
+/// <summary>The options that a restore request gives. The functions throw the API's own errors.</summary>
+/// <param name="Node">the name or id of the target node; null for the default</param>
+/// <param name="RequireFormat">refuses the named feature if its log format is not enabled</param>
+public sealed record RestoreOptions(
+    bool HasSource, bool HasRepository, bool HasCommand, string? Node, Func<string, Node> FindNode,
+    Action<int, string> RequireFormat);
+
+/// <summary>
+/// Decides how and on which node a volume is restored. Without a command, the run restores files. With one, it loads
+/// a dump in a temporary (scratch) service, into a new copy of the volume, or in the running task. Siblings are
+/// volumes that the same tasks write to. A member is a replica of software that replicates its own data. Pure.
+/// </summary>
+public sealed class RestorePlanner(StateSnapshot state, string ns, string name, RestoreOptions options)
+{
+    /// <summary>Unfinished restores in each namespace.</summary>
+    private const int MaxRestores = 16;
+
+    private readonly Volume[] _copies = BackupCatalog.ActiveCopies(state, ns, name);
+    private readonly BackupCatalog _catalog = new(state);
+    private readonly VolumeUsers _users = new(state);
+
+    public void RequireNoConflict()
+    {
+        // A volume that is only restored along with another one can be restored again afterwards.
+        var unfinished = state.All(StoredKinds.BackupRuns).Values
+            .Where(run => run is { IsRestore: true, IsOver: false, IsFirst: true });
+        if (unfinished.Any(run => run.Volume == name))
+            throw BackupRunException.InUse($"volume {name} is already being restored");
+        if (unfinished.Count() >= MaxRestores)
+            throw BackupRunException.Conflict($"{MaxRestores} restores are in progress: wait for one of them");
+        if (_copies.Length > 1)
+            throw BackupRunException.Conflict(RunTransitions.SeveralCopies(name));
+    }
+
+    /// <summary>The source's policy is removed with its stack. A new stack usually has the same repository.</summary>
+    public string PolicyVolume(string source) =>
+        _catalog.PolicyOf(ns, source) is null && _catalog.PolicyOf(ns, name) is not null ? name : source;
+
+    /// <returns>the source's task that a scratch service copies, if no service uses the target; else null</returns>
+    public ServiceTask? ScratchModel(string source) => state.Level >= Formats.Version05
+        && source != name && !BackupPolicy.IsTemplate(name)
+        && !new VolumeSiblings(state, ns).ServicesOf(name).Any()
+            ? ScratchServices.ModelFor(state, ns, source)
+            : null;
+
+    /// <summary>Records the siblings that the caller may not restore. The snapshot decides which are needed.</summary>
+    public BackupRun WithSiblingLimits(BackupRun run, Func<string, bool> isForbidden)
+    {
+        if (state.Level < Formats.DataSafety)
+            return run;
+        var siblings = new VolumeSiblings(state, ns).Connected(name, _ => true);
+        return run with { IsAlone = options.HasSource, ForbiddenVolumes = [.. siblings.Where(isForbidden)] };
+    }
+
+    /// <summary>The command keeps its author's access, so that it gains nothing from the caller's.</summary>
+    public BackupRun WithPolicyCommand(BackupRun run, ServiceTask? scratchModel)
+    {
+        var policy = scratchModel is null ? null : _catalog.PolicyOf(ns, run.Source);
+        // A slot template can only be restored from a dump, whatever the source is.
+        if (options is { HasSource: false, HasRepository: false } || BackupPolicy.IsTemplate(name))
+            policy = _catalog.PolicyOf(ns, name) ?? _catalog.PolicyOf(ns, run.Source);
+        if (policy?.Settings is not { RestoreCommand.IsEmpty: false } stored)
+            return run;
+        var settings = run.Settings with
+        {
+            Command = stored.RestoreCommand, RestoreCommand = stored.RestoreCommand,
+            CommandAccess = stored.CommandAccess,
+        };
+        return run with { Settings = settings };
+    }
+
+    public BackupRun InScratchService(BackupRun run, ServiceTask model)
+    {
+        // The source's node has the image, and a repository that is a local folder.
+        var sourceNode = options.Node is null && model.NodeId is { } id ? state.Node(id) : null;
+        var node = sourceNode is { IsReady: true, TakesTasks: true } ? sourceNode : Target();
+        return run with { NodeId = node.Id, LoadsNewCopy = true, UsesScratchService = true };
+    }
+
+    public BackupRun Place(BackupRun run) =>
+        IntoMembers(run) ?? (run.Settings.Command.IsEmpty ? run with { NodeId = Target().Id } : PlaceDump(run));
+
+    /// <summary>Restores a dump into all members. Each has its own volume, and a slot template names them.</summary>
+    /// <returns>the run of the slot template; null if the request is for one volume</returns>
+    private BackupRun? IntoMembers(BackupRun run)
+    {
+        var template = _catalog.SavedAs(ns, name);
+        var namesMember = template != name;
+        var hasCommand = !run.Settings.Command.IsEmpty;
+        if (!BackupPolicy.IsTemplate(template) || (namesMember && options is { HasSource: true, HasCommand: false }))
+            return null;
+        var namesDump = hasCommand && (options.HasSource || options.HasRepository);
+        if (!namesDump && _catalog.PolicyOf(ns, template) is not { Settings.DumpsOneMember: true })
+            throw BackupRunException.Invalid(VolumeRefusals.TemplateProblem(state, ns, template));
+        if (namesMember && !options.HasCommand)
+            throw WholeServiceRefusal(template);
+        if (!hasCommand)
+            throw BackupRunException.Invalid(
+                $"the backups of {template} are dumps: give the command that reads one (--command)");
+        options.RequireFormat(Formats.DataSafety, "restores into a slot template");
+        if (_catalog.Runs[BackupPolicy.KeyOf(ns, template)].Any(other => other is { IsRestore: true, IsOver: false }))
+            throw BackupRunException.InUse($"volume {template} is already being restored");
+        run = run with
+        {
+            Volume = template, Source = options.HasSource ? run.Source : template,
+            Member = new() { Volume = namesMember ? name : "" },
+            NodeId = options.Node is { Length: > 0 } node ? options.FindNode(node).Id : null,
+        };
+        var assigned = new MemberRun(state, run).Assign();
+        var copy = new MemberRun(state, assigned).RequireCopy();
+        if (namesMember && copy.PlainName != name)
+            throw WholeServiceRefusal(template);
+        CommandTargets.Find(state, run, copy);
+        return run;
+    }
+
+    /// <summary>A user who names one member may not expect the others to lose their newer data.</summary>
+    private BackupRunException WholeServiceRefusal(string template) =>
+        BackupRunException.Conflict($"volume {name} is a replica, and a dump replaces the data of all members. To do "
+            + $"that: swarmnet volume restore {BackupCatalog.Arguments(ns, template)}; to let only this member copy "
+            + $"the data from the others: swarmnet volume reset {BackupCatalog.Arguments(ns, name)}");
+
+    /// <summary>Chooses whether a dump is loaded into a new copy of the volume or in the running task.</summary>
+    private BackupRun PlaceDump(BackupRun run)
+    {
+        if (_copies is [var copy] && (state.Node(copy.NodeId) is not { IsDown: false } || _users.IsMissing(copy)))
+            return IntoNewCopy(run, copy);
+        if (options.Node is not null)
+            return _copies is [var damaged] && !_users.UsersOf(damaged).Any(task => task.Status.Serves)
+                ? IntoNewCopy(run, damaged)
+                : throw BackupRunException.Invalid("a dump is restored on the volume's node, so --node does not apply");
+        var current = _copies.FirstOrDefault() ?? throw VolumeRefusals.NotFound(name);
+        if (!_users.UsersOf(current).Any(task => task.Status.State == TaskState.Running))
+            throw BackupRunException.Conflict(
+                $"{CommandTargets.NoTask(name)}. {LoadReadiness.EmptyCopyAdvice(current)}");
+        return CanCopy(current, CommandTargets.Find(state, run, current))
+            ? run with { NodeId = current.NodeId, LoadsNewCopy = true, CopiesFiles = true }
+            : run;
+    }
+
+    /// <summary>A member passes the dump on to the others, so it must stay connected to them.</summary>
+    private bool CanCopy(Volume copy, ServiceTask writer)
+    {
+        var node = state.Node(copy.NodeId)!.Description;
+        var isSupported = state.Level >= Formats.Version05 && node.Abilities.HasFlag(AgentAbilities.SafeRestores);
+        if (!isSupported || !copy.IsBound)
+            return false;
+        if (node.Volumes?.Find(copy.EngineName) is { Fingerprint: not 0 })
+            return false; // the volume has driver options
+        return LoadReadiness.WriterOf(state, copy) is not null && !ReplicaVolumes.IsMember(state, copy)
+            && MemberServices.OthersOf(state, state.Service(writer.ServiceId)!).IsEmpty;
+    }
+
+    private BackupRun IntoNewCopy(BackupRun run, Volume lost)
+    {
+        options.RequireFormat(Formats.DataSafety, "restores of a lost volume from a dump");
+        if (ReplicaVolumes.IsReplicated(state, lost))
+            throw BackupRunException.Conflict($"volume {name} belongs to a member of replicated software, so a dump "
+                + $"could overwrite newer data. Instead, {ReplicaVolumes.Advice(state, lost)}");
+        if (LoadReadiness.WriterOf(state, lost) is null)
+            throw BackupRunException.Conflict($"a dump is loaded by a task that writes to volume {name}, and there is "
+                + "none: deploy its service, or scale it up");
+        return run with { NodeId = Target().Id, LoadsNewCopy = true };
+    }
+
+    private Node Target()
+    {
+        if (options.Node is "")
+            throw BackupRunException.Invalid("the node is empty");
+        var targets = new RestoreTargets(state, ns, name);
+        var target = options.Node is { } given ? options.FindNode(given) : targets.Default();
+        if (target is null)
+            throw BackupRunException.Invalid($"no node can take volume {name}: " + string.Join(
+                "; ", state.Nodes.Values.OrderBy(node => !node.IsReady).Take(3).Select(targets.ProblemOf)));
+        return targets.ProblemOf(target) is { } problem ? throw BackupRunException.Conflict(problem) : target;
+    }
+}

@@ -1,0 +1,30 @@
+using Orchestrator.Control.Backups;
+using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Volumes;
+
+/// <summary>Refusals shared by volume commands. A hold reserves a copy for a move, a backup or a restore.</summary>
+public static class VolumeRefusals
+{
+    public static BackupRunException NotFound(string name) =>
+        BackupRunException.Missing($"volume {EngineNames.Plain(name)} not found");
+
+    /// <summary>For a request that needs one volume, but names a slot template.</summary>
+    public static string TemplateProblem(StateSnapshot state, string ns, string template)
+    {
+        const int MaxNames = 20;
+        var names = state.Volumes.Values.Where(copy => copy.Namespace == ns).Select(copy => copy.PlainName)
+            .Where(name => SlotTemplates.Matches(template, name)).Distinct().ToArray();
+        if (names.Length == 0)
+            return $"no volume matches the template {template}";
+        return $"{template} is a template: name one of its volumes, {string.Join(", ", names.Take(MaxNames))}"
+            + (names.Length > MaxNames ? $" and {names.Length - MaxNames} more" : "");
+    }
+
+    public static void RequireNoHold(IEnumerable<Volume> copies)
+    {
+        if (copies.Select(VolumeHolds.TextOf).FirstOrDefault(text => text is not null) is { } text)
+            throw BackupRunException.InUse($"{text}: wait until that has finished, or cancel it");
+    }
+}
