@@ -1,6 +1,7 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Problems;
 using Orchestrator.Tests.Unit.Volumes;
 

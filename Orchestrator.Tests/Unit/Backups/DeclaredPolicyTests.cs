@@ -1,6 +1,7 @@
 using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 using Orchestrator.Tests.Unit.Deployments;
 using Orchestrator.Tests.Unit.Kubernetes;

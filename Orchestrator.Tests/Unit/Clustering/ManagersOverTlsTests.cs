@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Clustering;
 using Orchestrator.Raft.Algorithm;
 using Orchestrator.Tests.Support.Security;

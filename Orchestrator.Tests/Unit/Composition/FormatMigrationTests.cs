@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Executable.Composition;
 
 namespace Orchestrator.Tests.Unit.Composition;

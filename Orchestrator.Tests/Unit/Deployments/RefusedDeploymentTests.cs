@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Builders;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 using static Orchestrator.Tests.Unit.Deployments.DeploymentRig;

@@ -2,6 +2,7 @@ using System.Text;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Manager.Sessions.Networks;

@@ -2,6 +2,7 @@ using System.Text.Json.Nodes;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.NodeAgent.Runtime.Docker;
 

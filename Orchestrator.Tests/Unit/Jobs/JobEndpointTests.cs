@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Support.CommandLine;
 

@@ -4,6 +4,7 @@ using Orchestrator.Client.CommandLine;
 using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Unit.Kubernetes.ManifestCluster;
 
 namespace Orchestrator.Tests.Unit.Kubernetes;

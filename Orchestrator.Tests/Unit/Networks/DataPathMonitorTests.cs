@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Leader.Networks;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Networks;

@@ -1,6 +1,7 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Builders;
 
 namespace Orchestrator.Tests.Unit.Networks;

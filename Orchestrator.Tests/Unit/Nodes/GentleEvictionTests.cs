@@ -1,6 +1,7 @@
 using Orchestrator.Control;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Nodes;
 

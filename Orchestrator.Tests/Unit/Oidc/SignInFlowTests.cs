@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.WebUtilities;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Security;
 using Orchestrator.Executable.Composition;
 using Orchestrator.Manager.Api.Oidc;

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Probes;

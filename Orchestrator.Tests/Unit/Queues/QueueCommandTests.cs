@@ -3,6 +3,7 @@ using Orchestrator.Control;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 using static Orchestrator.Tests.Support.Builders.TestUsers;
 
@@ -78,7 +79,7 @@ public sealed class QueueCommandTests
         await OutAsync("namespace update --quota-tasks 7 blue");
         await OutAsync("namespace update --weight 3 blue");
         Assert.That(string.Join(' ', Blue.Queue!.Describe()), Is.EqualTo("weight=3 guarantee.memory=12.5% reclaim=guarantee reclaimable=false"));
-        Assert.That(Formats.Of(Transaction.Of(Change.Update(Blue))), Is.EqualTo(Formats.Usage));
+        Assert.That(FormatRules.Of(Transaction.Of(Change.Update(Blue))), Is.EqualTo(Formats.Usage));
         Assert.That((await RunAsync("queue ls")).Error, Is.Empty);
 
         await OutAsync("namespace update --weight none --guarantee-memory none --reclaim never --reclaimable true blue");

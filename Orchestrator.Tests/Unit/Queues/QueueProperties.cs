@@ -1,6 +1,7 @@
 using Orchestrator.Control.Queues;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Scheduling;
 
 namespace Orchestrator.Tests.Unit.Queues;

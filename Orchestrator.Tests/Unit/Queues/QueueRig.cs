@@ -4,6 +4,7 @@ using Orchestrator.Control.Nodes;
 using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Queues;
 using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Scheduling;

@@ -1,6 +1,7 @@
 using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Nodes;
 using Orchestrator.Manager.Api.Tasks;

@@ -3,6 +3,7 @@ using Orchestrator.Control.Scheduling.Explaining;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Usage;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Scheduling;
 
@@ -95,7 +96,7 @@ public sealed class HotNodeTests
         var before = _plane.State;
         _plane.ChangeCluster(cluster => cluster with { Spec = cluster.Spec with { Strategy = SchedulingStrategy.Usage } });
         Assert.That(_controller.KeysOf(_plane.Store.ChangeSince(before.Index)!, before), Is.Not.Empty);
-        Assert.That(Formats.Of(Transaction.Of(Change.Update(_plane.State.Cluster!))), Is.EqualTo(Formats.Usage));
+        Assert.That(FormatRules.Of(Transaction.Of(Change.Update(_plane.State.Cluster!))), Is.EqualTo(Formats.Usage));
     }
 
     private void AddNode(string name) => _plane.AddNode(

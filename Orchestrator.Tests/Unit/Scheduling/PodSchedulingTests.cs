@@ -94,7 +94,7 @@ public sealed class PodSchedulingTests
     {
         SetAbilities(Older);
         var secret = _plane.AddVersion("db") with { IsTemplate = true, Data = "{{.Task.IP}}"u8.ToArray() };
-        Assert.That((Formats.OfFile(secret), Formats.OfFile(secret with { IsTemplate = false })), Is.EqualTo((Formats.Pods, Formats.Secrets)));
+        Assert.That((FormatRules.OfFile(secret), FormatRules.OfFile(secret with { IsTemplate = false })), Is.EqualTo((Formats.Pods, Formats.Secrets)));
         _plane.Apply(Change.Update(secret));
         var file = new FileReference { Id = secret.Id, Name = "db", Target = "db" };
         var id = _plane.AddService("app", 1, spec => spec with { Template = spec.Template.MapContainers(main => main with { Secrets = [file] }) });

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Secrets;
 

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Backups;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Builders;
 using Orchestrator.Tests.Unit.Gateway;
 using Orchestrator.Tests.Unit.Stacks;
@@ -28,7 +29,7 @@ internal sealed class SecretDriverTests : RouteFixture
         await SucceedAsync("secret create -d vault --driver-opt path=a db");
         await SucceedAsync(Create("web", "--secret db"));
         Assert.That((await SucceedAsync("secret ls --format {{.Name}}:{{.Driver}}")).Out, Is.EqualTo("db:vault\n"));
-        Assert.That(Formats.Of(Transaction.Of(Change.Create(Host.State.SecretNamed("db")!))), Is.EqualTo(Formats.Plugins));
+        Assert.That(FormatRules.Of(Transaction.Of(Change.Create(Host.State.SecretNamed("db")!))), Is.EqualTo(Formats.Plugins));
 
         Assert.That((await SucceedAsync("secret update --refresh db")).Out, Is.EqualTo("db: version 2, rolling out to web\n"));
         Assert.That(Source(), Is.EqualTo("vault a 0"));

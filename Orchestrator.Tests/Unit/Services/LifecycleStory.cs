@@ -4,6 +4,7 @@ using Orchestrator.Control.Safety;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Tests.Unit.Builders;
 

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Services;

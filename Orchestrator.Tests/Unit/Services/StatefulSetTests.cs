@@ -1,6 +1,7 @@
 using Orchestrator.Client.Kubernetes;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Services.Specs;
 using Orchestrator.Manager.Sessions;

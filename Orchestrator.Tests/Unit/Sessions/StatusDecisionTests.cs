@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 
 namespace Orchestrator.Tests.Unit.Sessions;
@@ -66,7 +67,7 @@ public sealed class StatusDecisionTests
         var report = Report(TaskState.Running, "up");
         var changes = Decide(report with { Update = report.Update with { Status = report.Update.Status with { Notice = "local image" } } });
         Assert.That(((ServiceTask)changes.Single().Value!).Status.Notice, Is.EqualTo(kept));
-        Assert.That(Formats.Of(Transaction.Of(changes.AsSpan())), Is.EqualTo(isNew ? Formats.Images : Formats.Lowest));
+        Assert.That(FormatRules.Of(Transaction.Of(changes.AsSpan())), Is.EqualTo(isNew ? Formats.Images : Formats.Lowest));
     }
 
     [Test]

@@ -5,6 +5,7 @@ using Orchestrator.Control.Scheduling;
 using Orchestrator.Control.Scheduling.Rebalancing;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 
 namespace Orchestrator.Tests.Unit.Simulation;
@@ -30,7 +31,7 @@ public sealed class ControlPlaneSimulationTests
             plane.Propose(new Transaction { Format = Formats.Lifecycle });
         Simulate(plane, seed, steps: 120);
         if (seed % 2 != 0)
-            Assert.That(plane.Log.Select(command => Formats.Of(RecordSerializer.Deserialize<Transaction>(command))),
+            Assert.That(plane.Log.Select(command => FormatRules.Of(RecordSerializer.Deserialize<Transaction>(command))),
                 Is.All.EqualTo(Formats.Lowest), "a cluster that has no higher level writes only what older managers read");
     }
 

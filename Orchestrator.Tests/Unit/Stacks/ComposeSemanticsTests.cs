@@ -1,6 +1,7 @@
 using System.Text;
 using Orchestrator.Client.Stacks;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Support.CommandLine;
 
 namespace Orchestrator.Tests.Unit.Stacks;

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Tests.Unit.Kubernetes;
 
 namespace Orchestrator.Tests.Unit.Stacks;

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Executable.Composition;
 using Orchestrator.Tests.Unit.Kubernetes;

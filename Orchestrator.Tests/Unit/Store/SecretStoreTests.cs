@@ -1,6 +1,7 @@
 using Orchestrator.Control.Networks;
 using Orchestrator.Control.Secrets;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Store;
 
@@ -74,7 +75,7 @@ public sealed class SecretStoreTests
         Assert.That(FormatOf(Change.Update(plain), Change.Delete(plane.State.Secrets["1"])), Is.EqualTo(Formats.Secrets));
     }
 
-    private static int FormatOf(params ReadOnlySpan<Change> changes) => Formats.Of(Transaction.Of(changes));
+    private static int FormatOf(params ReadOnlySpan<Change> changes) => FormatRules.Of(Transaction.Of(changes));
 
     private static Secret Secret(string id, string name) => new() { Id = new FileId(id), Name = name, Data = new byte[] { 1 } };
 

@@ -3,6 +3,7 @@ using Orchestrator.Client.Transport;
 using Orchestrator.Contracts;
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.NodeAgent.Runtime;
 using Orchestrator.NodeAgent.Runtime.Docker;
@@ -29,10 +30,10 @@ internal sealed class ReleasedTextTests
             : NodeChanges.Lost(ready, expected.HasFlag(NodeConditions.NoDaemon), Now)!;
         if (expected.HasFlag(NodeConditions.Fenced))
             down = down with { Status = down.Status.AsFenced() };
-        var old = Formats.ToStore(down, Formats.DataSafety);
+        var old = FormatRules.ToStore(down, Formats.DataSafety);
 
         Assert.That((old.Status.Message, old.Status.Conditions), Is.EqualTo((released, expected)));
-        Assert.That(Formats.OfNode(old), Is.LessThan(Formats.Version05));
+        Assert.That(FormatRules.OfNode(old), Is.LessThan(Formats.Version05));
         var status = down.Status with { Message = Reworded };
         Assert.That(
             (status.HasLeft, status.IsFenced, status.HasNoDaemon),
@@ -112,7 +113,7 @@ internal sealed class ReleasedTextTests
 
         var stored = (ServiceTask)StatusDecision.Decide(plane.State, [new(node.Id, update)], plane.Now).Single().Value!;
 
-        Assert.That(Formats.OfTask(stored) == Formats.Version05, Is.EqualTo(level == Formats.Version05));
+        Assert.That(FormatRules.OfTask(stored) == Formats.Version05, Is.EqualTo(level == Formats.Version05));
         Assert.That(TaskEnds.CauseOf(stored), Is.EqualTo(StopCause.HostEvent));
     }
 
@@ -124,7 +125,7 @@ internal sealed class ReleasedTextTests
     [TestCase("update in progress", UpdateReason.None)]
     public void An_update_status(string released, UpdateReason reason, string wait = "")
     {
-        var old = Formats.ToStore(new UpdateStatus().WithMessage(released, reason), Formats.DataSafety);
+        var old = FormatRules.ToStore(new UpdateStatus().WithMessage(released, reason), Formats.DataSafety);
         Assert.That((old.StoredReason, old.Reason, ReleasedTexts.WaitOf(old)), Is.EqualTo((UpdateReason.None, reason, wait)));
         Assert.That(old.WithMessage(Reworded, reason).Reason, Is.EqualTo(reason));
     }

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Executable.Configuration;
 using Orchestrator.Manager.Sessions;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Serialization;
 using Orchestrator.Tests.Support.CommandLine;
 

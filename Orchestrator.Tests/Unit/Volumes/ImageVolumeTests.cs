@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Tasks;
 using Orchestrator.Manager.Api.Volumes;
 using Orchestrator.Manager.Sessions;

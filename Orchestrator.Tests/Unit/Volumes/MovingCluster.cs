@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes.Moves;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Volumes;
 

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
 
 namespace Orchestrator.Tests.Unit.Volumes;

@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;
 
 namespace Orchestrator.Tests.Unit.Volumes;

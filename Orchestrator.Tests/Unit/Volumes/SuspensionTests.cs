@@ -2,6 +2,7 @@ using Orchestrator.Control;
 using Orchestrator.Control.Safety;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Sessions.Networks;
 using Orchestrator.Tests.Unit.Builders;

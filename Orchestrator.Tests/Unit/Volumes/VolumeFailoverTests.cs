@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Manager.Api.Volumes;
 using static Orchestrator.Tests.Unit.Volumes.VolumeCluster;

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Tests.Unit.Webhooks;
 

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Orchestrator.Client.Rendering;
 
 namespace Orchestrator.Client.Commands;

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.Globalization;
+using Orchestrator.Client.Stacks;
 
 namespace Orchestrator.Client.Specs;
 

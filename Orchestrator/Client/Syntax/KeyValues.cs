@@ -28,14 +28,16 @@ public static class KeyValues
     }
 
     /// <summary>The text before the first <c>=</c>.</summary>
-    public static string KeyOf(string text) => text.Split('=', 2)[0];
+    public static string KeyOf(string text) =>
+        text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var at ? text[..at] : text;
 
     public static void Put(List<string> texts, string text) => Put(texts, text, KeyOf);
 
     /// <summary>Appends the item, or replaces the one with the same key.</summary>
     public static void Put<T>(List<T> items, T item, Func<T, string?> keyOf)
     {
-        var index = items.FindIndex(old => keyOf(old) == keyOf(item));
+        var key = keyOf(item);
+        var index = items.FindIndex(old => keyOf(old) == key);
         if (index < 0)
             items.Add(item);
         else

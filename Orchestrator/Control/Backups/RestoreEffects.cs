@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

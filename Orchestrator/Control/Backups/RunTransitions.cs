@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Backups;
 

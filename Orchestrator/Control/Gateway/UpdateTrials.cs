@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Primitives.Collections;
 

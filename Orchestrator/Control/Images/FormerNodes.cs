@@ -1,5 +1,6 @@
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Images;
 

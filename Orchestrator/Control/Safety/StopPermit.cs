@@ -1,4 +1,5 @@
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 
 #pragma warning disable STOP001 // the only code that may set these properties of a task
 

@@ -220,7 +220,7 @@ internal static class Revisions
         StateSnapshot state, Service service, ulong template, UpdateState begins, string message, DateTimeOffset now,
         UpdateReason reason)
     {
-        var status = Formats.ToStore(
+        var status = FormatRules.ToStore(
             new UpdateStatus { State = begins, StartedAt = now }.WithMessage(message, reason), state.Level);
         if (state.Level < Formats.Lifecycle)
             return status;

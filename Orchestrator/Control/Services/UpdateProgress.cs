@@ -475,6 +475,6 @@ internal sealed class UpdateProgress
 
     private Change SetStatus(UpdateStatus status) => Change.Update(_service with
     {
-        Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = Formats.ToStore(status, _plan.State.Level),
+        Meta = _service.Meta.Touched(_plan.Now), UpdateStatus = FormatRules.ToStore(status, _plan.State.Level),
     });
 }

@@ -1,5 +1,6 @@
 using Orchestrator.Control.Services;
 using Orchestrator.Control.Store;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 using Orchestrator.Core.Serialization;
 

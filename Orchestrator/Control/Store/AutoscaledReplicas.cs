@@ -1,3 +1,4 @@
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Options;
 
 namespace Orchestrator.Control.Store;

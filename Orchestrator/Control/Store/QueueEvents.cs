@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 using Attributes = System.Collections.Immutable.ImmutableSortedDictionary<string, string>;
 
 namespace Orchestrator.Control.Store;

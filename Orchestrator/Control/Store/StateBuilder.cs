@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Collections;
 
 namespace Orchestrator.Control.Store;

@@ -1,4 +1,5 @@
 using MessagePack;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Control.Store;
 

@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Control.Store;
 
 /// <summary>Derives the events of a transaction from the rules of the kinds that it changes. Pure.</summary>

@@ -1,3 +1,5 @@
+using Orchestrator.Core.Names;
+
 namespace Orchestrator.Control.Store;
 
 /// <summary>
@@ -9,41 +11,41 @@ internal static class StoredKinds
     /// The newest log format. Raise it for every new kind or field: an older manager would skip an unknown field, and
     /// its state would diverge. Lower formats stay readable.
     /// </summary>
-    public const int CurrentFormat = 18;
+    public const int CurrentFormat = Formats.Version05;
 
     public static readonly StoredKind<Cluster> Clusters =
-        new(Table.Clusters, "cluster", Formats.Lowest) { FieldFormat = Formats.OfCluster };
+        new(Table.Clusters, "cluster", Formats.Lowest) { FieldFormat = FormatRules.OfCluster };
 
     public static readonly StoredKind<Node> Nodes = new(Table.Nodes, "node", Formats.Lowest)
     {
-        FieldFormat = Formats.OfNode,
+        FieldFormat = FormatRules.OfNode,
         Events = EventRules.Nodes,
     };
 
     public static readonly StoredKind<SwarmNetwork> Networks = new(Table.Networks, "network", Formats.Networks)
     {
-        FieldFormat = Formats.OfNetwork,
+        FieldFormat = FormatRules.OfNetwork,
         Events = EventRules.Lifecycle<SwarmNetwork>(network => network.Spec.Name),
     };
 
     public static readonly StoredKind<Secret> Secrets = new(Table.Secrets, "secret", Formats.Secrets)
     {
-        FieldFormat = Formats.OfFile,
+        FieldFormat = FormatRules.OfFile,
         Events = EventRules.Lifecycle<Secret>(secret => secret.Name),
     };
 
     public static readonly StoredKind<Config> Configs = new(Table.Configs, "config", Formats.Secrets)
     {
-        FieldFormat = Formats.OfFile,
+        FieldFormat = FormatRules.OfFile,
         Events = EventRules.Lifecycle<Config>(config => config.Name),
     };
 
     public static readonly StoredKind<Hook> Hooks =
-        new(Table.Hooks, "webhook", Formats.Hooks) { FieldFormat = Formats.OfHook };
+        new(Table.Hooks, "webhook", Formats.Hooks) { FieldFormat = FormatRules.OfHook };
 
     public static readonly StoredKind<Service> Services = new(Table.Services, "service", Formats.Lowest)
     {
-        FieldFormat = Formats.OfService,
+        FieldFormat = FormatRules.OfService,
         Events = EventRules.Services,
     };
 
@@ -52,26 +54,26 @@ internal static class StoredKinds
 
     public static readonly StoredKind<Volume> Volumes = new(Table.Volumes, "volume", Formats.Volumes)
     {
-        FieldFormat = Formats.OfVolume,
+        FieldFormat = FormatRules.OfVolume,
         Events = EventRules.Volumes,
     };
 
     public static readonly StoredKind<ServiceRevision> Revisions =
-        new(Table.Revisions, "revision", Formats.Lowest) { FieldFormat = Formats.OfRevision };
+        new(Table.Revisions, "revision", Formats.Lowest) { FieldFormat = FormatRules.OfRevision };
 
     public static readonly StoredKind<ServiceTask> Tasks = new(Table.Tasks, "task", Formats.Lowest)
     {
-        FieldFormat = Formats.OfTask,
+        FieldFormat = FormatRules.OfTask,
         Events = EventRules.Tasks,
     };
 
     public static readonly StoredKind<AttachedContainer> Containers =
-        new(Table.Containers, "container", Formats.Networks) { FieldFormat = Formats.OfContainer };
+        new(Table.Containers, "container", Formats.Networks) { FieldFormat = FormatRules.OfContainer };
 
     public static readonly StoredKind<PageToken> PageTokens = new(Table.PageTokens, "web UI token", Formats.Secrets);
 
     public static readonly StoredKind<PlacementRecord> Placements =
-        new(Table.Placements, "placement", Formats.Volumes) { FieldFormat = Formats.OfPlacement };
+        new(Table.Placements, "placement", Formats.Volumes) { FieldFormat = FormatRules.OfPlacement };
 
     public static readonly StoredKind<StandaloneContainer> Standalones =
         new(Table.Standalones, "standalone container", Formats.Standalones);
@@ -84,7 +86,7 @@ internal static class StoredKinds
 
     public static readonly StoredKind<ClusterNamespace> Namespaces = new(Table.Namespaces, "namespace", Formats.Teams)
     {
-        FieldFormat = Formats.OfNamespace,
+        FieldFormat = FormatRules.OfNamespace,
         Events = QueueEvents.Settings,
     };
 
@@ -96,13 +98,13 @@ internal static class StoredKinds
         new(Table.AccessSettings, "access setting", Formats.Teams);
 
     public static readonly StoredKind<IdentityProvider> IdentityProviders =
-        new(Table.IdentityProviders, "identity provider", Formats.Teams) { FieldFormat = Formats.OfIdentityProvider };
+        new(Table.IdentityProviders, "identity provider", Formats.Teams) { FieldFormat = FormatRules.OfIdentityProvider };
 
     public static readonly StoredKind<ServiceAccount> ServiceAccounts =
         new(Table.ServiceAccounts, "service account", Formats.Teams);
 
     public static readonly StoredKind<GatewaySettings> Gateway =
-        new(Table.GatewaySettings, "gateway setting", Formats.Gateway) { FieldFormat = Formats.OfGateway };
+        new(Table.GatewaySettings, "gateway setting", Formats.Gateway) { FieldFormat = FormatRules.OfGateway };
 
     public static readonly StoredKind<DomainCertificate> Certificates =
         new(Table.Certificates, "certificate", Formats.Gateway) { Events = CertificateEvents.Rule };
@@ -134,13 +136,13 @@ internal static class StoredKinds
         Table.BackupPolicies, "backup-policy", Formats.Pods)
     {
         Events = BackupEvents.Policies,
-        FieldFormat = Formats.OfBackupPolicy,
+        FieldFormat = FormatRules.OfBackupPolicy,
     };
 
     public static readonly StoredKind<BackupRun> BackupRuns = new(Table.BackupRuns, "backup", Formats.Pods)
     {
         Events = BackupEvents.Runs,
-        FieldFormat = Formats.OfBackupRun,
+        FieldFormat = FormatRules.OfBackupRun,
     };
 
     public static readonly StoredKind<AutoscaleRecord> Autoscalers =
@@ -150,7 +152,7 @@ internal static class StoredKinds
         new(Table.Plugins, "plugin", Formats.Plugins) { Events = PluginEvents.Rule };
 
     public static readonly StoredKind<StackRevision> StackRevisions =
-        new(Table.StackRevisions, "stack revision", Formats.DataSafety) { FieldFormat = Formats.OfStackRevision };
+        new(Table.StackRevisions, "stack revision", Formats.DataSafety) { FieldFormat = FormatRules.OfStackRevision };
 
     public static readonly StoredKind<PrunedFile> PrunedFiles =
         new(Table.PrunedFiles, "pruned file", Formats.DataSafety);

@@ -21,5 +21,5 @@ public static class TransactionProposals
     }
 
     public static ReadOnlyMemory<byte> ToCommand(this Transaction transaction) =>
-        RecordSerializer.Serialize(transaction with { Format = Formats.Of(transaction) });
+        RecordSerializer.Serialize(transaction with { Format = FormatRules.Of(transaction) });
 }

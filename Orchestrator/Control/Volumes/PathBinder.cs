@@ -43,7 +43,7 @@ public sealed class PathBinder(StateSnapshot state, Node origin, bool isLocal, D
         foreach (var user in users.Where(u => u is { NeedsSeveralNodes: true, AllowsFailover: false, Paths: [_, ..] }))
             if (state.ServiceNamed(user.Spec.Name) is null && state.Nodes.Count > 1)
                 Warnings.Add($"{user.Spec.Name} runs on several nodes, so {user.Paths[0].Source} is bound to none: "
-                    + "each node needs its atOrigin copy. For a file, use a config instead");
+                    + "each node needs its own copy. For a file, use a config instead");
         foreach (var group in PathUser.Groups(users.Where(user => !user.AllowsFailover && !user.NeedsSeveralNodes)))
         {
             var unbound = group.Where(user => !TryKeepHome(user) && !KeepsPlacement(user)).ToList();

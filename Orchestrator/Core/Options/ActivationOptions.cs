@@ -1,4 +1,5 @@
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -12,7 +13,7 @@ public static class ActivationOptions
     {
         Flag = "--autoscale-idle",
         Help = "Time without requests after which a service with --autoscale min=0 is scaled to zero",
-        RequiredFormat = 15,
+        RequiredFormat = Formats.Usage,
         RequiredNetworkAbility = AgentAbilities.Activation,
         Conflict = spec => Unused(Idle!, spec),
     };
@@ -23,7 +24,7 @@ public static class ActivationOptions
     {
         Flag = "--autoscale-hold-timeout",
         Help = "Time that a request waits for a task of a service with --autoscale min=0",
-        RequiredFormat = 15,
+        RequiredFormat = Formats.Usage,
         RequiredNetworkAbility = AgentAbilities.Activation,
         Conflict = spec => Unused(HoldTimeout!, spec),
     };
@@ -32,7 +33,7 @@ public static class ActivationOptions
     {
         Flag = "--autoscale-hold-limit",
         Help = "Requests that may wait for a task of a service with --autoscale min=0, per node",
-        RequiredFormat = 15,
+        RequiredFormat = Formats.Usage,
         RequiredNetworkAbility = AgentAbilities.Activation,
         Conflict = spec => Unused(HoldLimit!, spec),
     };

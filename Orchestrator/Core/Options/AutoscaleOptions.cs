@@ -1,4 +1,5 @@
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Core.Options;
 
@@ -15,7 +16,7 @@ public static class AutoscaleOptions
     {
         Flag = "--autoscale",
         Help = "Scale by usage: min=2,max=20 with targets such as cpu=70%, memory=300M or rps=50; off removes it",
-        RequiredFormat = 15,
+        RequiredFormat = Formats.Usage,
         Conflict = ConflictOf,
     };
 
@@ -24,7 +25,7 @@ public static class AutoscaleOptions
     {
         Flag = "--autoscale-query",
         Help = "PromQL query for the autoscaling target query=N or query-value=N; an empty value removes it",
-        RequiredFormat = 15,
+        RequiredFormat = Formats.Usage,
         Conflict = spec => Policy.Of(spec) is { HasQuery: true } ? null
             : $"{Query!.DisplayName} has no effect without a target: add query=N or query-value=N to {Policy.Flag}",
     };

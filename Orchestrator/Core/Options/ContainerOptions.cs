@@ -1,4 +1,5 @@
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -15,7 +16,7 @@ public static class ContainerOptions
         Help = "Group id that owns the volumes and files of each task, and that its containers join",
         ActiveWhen = group => group is not null,
         ReplacesTasks = true,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
     };
 
@@ -25,7 +26,7 @@ public static class ContainerOptions
         Help = "Refuse to start a container whose user is root",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
         Conflict = spec => ContainerUser.IsRoot(spec.Template.Container.User)
             ? "label swarmnet.run-as-non-root: the container's user is root: choose another user"
@@ -38,7 +39,7 @@ public static class ContainerOptions
         Help = "Expand $(NAME) in variables, the command and its arguments; $$ is a dollar sign",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
     };
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -31,7 +32,7 @@ public static class GatewayOptions
     {
         Flag = "--domain",
         Help = "Domain to serve over HTTPS on every node: shop.example.com, *.example.com or example.com/api=8080",
-        RequiredFormat = 13,
+        RequiredFormat = Formats.Gateway,
         RequiredNetworkAbility = AgentAbilities.Gateway,
     };
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -16,7 +17,7 @@ public static class HttpOptions
     {
         Flag = "--http-port",
         Help = "Port that serves HTTP or gRPC; calls to it from other services go through the mesh",
-        RequiredFormat = 13,
+        RequiredFormat = Formats.Gateway,
         RequiredNetworkAbility = AgentAbilities.Gateway,
     };
 

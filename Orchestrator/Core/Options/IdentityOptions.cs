@@ -13,7 +13,7 @@ public static class IdentityOptions
         Help = "Start each replica after the previous one is ready; update from the highest slot down",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = false,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         Conflict = spec => spec.Mode.Kind == ModeKind.Replicated
             ? null
             : "label swarmnet.ordered: requires mode replicated",
@@ -25,7 +25,7 @@ public static class IdentityOptions
         Help = "Headless service name below which each task's host name is fully qualified",
         ActiveWhen = text => text.Length > 0,
         ReplacesTasks = true,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
         Conflict = SubdomainProblem,
     };

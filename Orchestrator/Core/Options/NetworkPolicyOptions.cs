@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -66,7 +67,7 @@ public static class NetworkPolicyOptions
     {
         Flag = "--allow-from",
         Help = "Service that may call this one, as [NAMESPACE/]SERVICE[:PORT], *:PORT or none; all others are refused",
-        RequiredFormat = 13,
+        RequiredFormat = Formats.Gateway,
         RequiredAbility = AgentAbilities.Gateway,
         RequiredNetworkAbility = AgentAbilities.Gateway,
         Conflict = NoneConflict,
@@ -105,7 +106,7 @@ public static class NetworkPolicyOptions
         Flag = $"--bandwidth-{direction}",
         Help = $"Rate at which each task may {verb}, from 100kbit to 10gbit; 0 removes the limit",
         ActiveWhen = rate => rate > 0,
-        RequiredFormat = 13,
+        RequiredFormat = Formats.Gateway,
         RequiredAbility = AgentAbilities.Gateway,
         RequiredNetworkAbility = AgentAbilities.Gateway,
     };

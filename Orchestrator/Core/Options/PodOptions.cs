@@ -1,4 +1,5 @@
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -12,7 +13,7 @@ public static class PodOptions
         Help = "Name by which logs and exec select the main container",
         ActiveWhen = name => name != "main",
         ReplacesTasks = false,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
     };
 
@@ -22,7 +23,7 @@ public static class PodOptions
         Help = "Give the containers of each task one PID namespace",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
     };
 
@@ -32,7 +33,7 @@ public static class PodOptions
         Help = "Command to run before the stop signal, within the grace period: a shell line or a JSON array",
         ActiveWhen = text => text.Length > 0,
         ReplacesTasks = true,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
     };
 
@@ -42,7 +43,7 @@ public static class PodOptions
         Help = "Delay before the stop signal, within the grace period",
         ActiveWhen = time => time > TimeSpan.Zero,
         ReplacesTasks = true,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
         RequiredAbility = AgentAbilities.Pods,
     };
 

@@ -7,9 +7,6 @@ namespace Orchestrator.Core.Options;
 public sealed class ProbeOptions
 {
     private const int MaxRetries = 1000;
-    private const int FirstFormat = 8;
-    private const int PodsFormat = 14;
-    private const int RoleFormat = 17;
 
     private static readonly TimeSpan MinPeriod = TimeSpan.FromMilliseconds(100);
 
@@ -27,7 +24,7 @@ public sealed class ProbeOptions
     internal ProbeOptions(string name, string kind, string onFailure, string startPeriod)
     {
         var isRole = name == "primary";
-        var format = name == "startup" ? PodsFormat : FirstFormat;
+        var format = name == "startup" ? Formats.Pods : Formats.Lifecycle;
         Prefix = $"{LabelNames.Prefix}{name}.";
         Targets =
         [
@@ -36,9 +33,9 @@ public sealed class ProbeOptions
             Declare("http", ProbeSyntax.Http, null, format,
                 $"Port and path of an HTTP {kind} probe, such as :8080/healthz"),
             Declare("tcp", ProbeSyntax.Tcp, null, format, $"Port of a TCP {kind} probe"),
-            Declare("exec", ProbeSyntax.Exec, null, PodsFormat,
+            Declare("exec", ProbeSyntax.Exec, null, Formats.Pods,
                 $"Program and arguments of the {kind} probe as a JSON array; runs without a shell"),
-            Declare("grpc", ProbeSyntax.Grpc, null, PodsFormat,
+            Declare("grpc", ProbeSyntax.Grpc, null, Formats.Pods,
                 $"Port and optional service of a gRPC {kind} probe, such as 9090 or 9090/orders"),
         ];
         var period = OptionTypes.Duration();
@@ -48,18 +45,18 @@ public sealed class ProbeOptions
             $"Time after a task starts during which {kind} probe failures are not counted");
         _retries = Declare("retries", OptionTypes.Count(1, MaxRetries), isRole ? "1" : "3", format,
             $"Consecutive {kind} probe failures before the task is {onFailure}");
-        _initialDelay = Declare("initial-delay", period, "0s", PodsFormat,
+        _initialDelay = Declare("initial-delay", period, "0s", Formats.Pods,
             $"Time after a task starts before its first {kind} probe");
-        _headers = Declare("http-headers", ProbeSyntax.Headers, null, PodsFormat,
+        _headers = Declare("http-headers", ProbeSyntax.Headers, null, Formats.Pods,
             $"Request header of an HTTP {kind} probe as 'Name: value', or a JSON array of headers");
-        _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false", PodsFormat,
+        _followsRedirects = Declare("http-follow-redirects", OptionTypes.Switch, "false", Formats.Pods,
             $"Follow redirects to the same host in an HTTP {kind} probe");
         All = [.. Targets, _interval, _timeout, _startPeriod, _retries, _initialDelay, _headers, _followsRedirects];
         if (isRole)
             All = All.Remove(_startPeriod); // a failed role probe is normal, so it needs no grace period
         if (name == "ready")
         {
-            _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", PodsFormat,
+            _successes = Declare("successes", OptionTypes.Count(1, MaxRetries), "1", Formats.Pods,
                 $"Consecutive {kind} probe successes before the task is ready");
             All = All.Add(_successes);
         }
@@ -70,7 +67,7 @@ public sealed class ProbeOptions
                 Flag = $"--{name}-{setting}",
                 Help = help,
                 ReplacesTasks = true,
-                RequiredFormat = isRole ? RoleFormat : since,
+                RequiredFormat = isRole ? Formats.DataSafety : since,
                 RequiredAbility = isRole ? AgentAbilities.RoleProbes : AbilityOf(since),
                 RequiredNetworkAbility = isRole ? AgentAbilities.RoleProbes : AgentAbilities.None,
                 Conflict = Conflict,
@@ -124,7 +121,7 @@ public sealed class ProbeOptions
     }
 
     private static AgentAbilities AbilityOf(int format) =>
-        format == FirstFormat ? AgentAbilities.ProbesAndFencing : AgentAbilities.Pods;
+        format == Formats.Lifecycle ? AgentAbilities.ProbesAndFencing : AgentAbilities.Pods;
 
     private string? Conflict(ServiceSpec spec)
     {

@@ -1,4 +1,5 @@
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -6,7 +7,7 @@ namespace Orchestrator.Core.Options;
 /// <summary>The <see cref="GatewayOptions"/> that need version 0.4 on the managers and nodes.</summary>
 public static class RouteOptions
 {
-    public const int Format = 17;
+    public const int Format = Formats.DataSafety;
     public const AgentAbilities Ability = AgentAbilities.DataSafety;
 
     private const int MaxHeaders = 100;

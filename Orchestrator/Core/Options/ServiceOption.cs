@@ -22,7 +22,7 @@ public abstract class ServiceOption(string label)
     /// <summary>The option's name in error messages.</summary>
     public string DisplayName => $"label {label} ({Flag})";
 
-    /// <summary>The label is part of the task template. If a release changed this, it would replace tasks.</summary>
+    /// <summary>The label is part of the task template. Changing this for a released option replaces tasks.</summary>
     public bool ReplacesTasks { get; init; }
 
     public bool JobsOnly { get; init; }

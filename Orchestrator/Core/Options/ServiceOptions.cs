@@ -1,4 +1,5 @@
 using Orchestrator.Core.Model;
+using Orchestrator.Core.Names;
 using static Orchestrator.Core.Options.OptionTypes;
 
 namespace Orchestrator.Core.Options;
@@ -81,7 +82,7 @@ public static class ServiceOptions
     {
         Flag = "--depends-on",
         Help = "Service to wait for before tasks start: db, db:healthy or migrate:completed",
-        RequiredFormat = 8,
+        RequiredFormat = Formats.Lifecycle,
     });
 
     // Node failure and draining
@@ -91,7 +92,7 @@ public static class ServiceOptions
     {
         Flag = "--reschedule",
         Help = "Delay before tasks of a down node are replaced; overrides the cluster's --reschedule-after",
-        RequiredFormat = 8,
+        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<bool> Exclusive = Add<bool>(new(
@@ -101,7 +102,7 @@ public static class ServiceOptions
         Help = "Run at most one task per slot, even during a network partition",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
-        RequiredFormat = 8,
+        RequiredFormat = Formats.Lifecycle,
         RequiredAbility = AgentAbilities.ProbesAndFencing,
         Conflict = Exclusiveness.Conflict,
     });
@@ -111,7 +112,7 @@ public static class ServiceOptions
     {
         Flag = "--volume-failover",
         Help = "Start tasks without their local volumes instead of waiting; overrides the cluster's setting",
-        RequiredFormat = 10,
+        RequiredFormat = Formats.Volumes,
     });
 
     public static readonly ServiceOption<int?> MaxUnavailable = Add<int?>(new(
@@ -119,7 +120,7 @@ public static class ServiceOptions
     {
         Flag = "--max-unavailable",
         Help = "Maximum unavailable replicas during updates, drains, rebalancing, volume moves and backups",
-        RequiredFormat = 8,
+        RequiredFormat = Formats.Lifecycle,
     });
 
     // Updates and images
@@ -129,7 +130,7 @@ public static class ServiceOptions
     {
         Flag = "--update-deadline",
         Help = "Time for an updated task to start running before it counts as failed",
-        RequiredFormat = 8,
+        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<int> UpdateCanary = Add<int>(new(
@@ -137,7 +138,7 @@ public static class ServiceOptions
     {
         Flag = "--update-canary",
         Help = "Number of canary tasks after which an update waits for service promote; 0 disables canaries",
-        RequiredFormat = 8,
+        RequiredFormat = Formats.Lifecycle,
     });
 
     public static readonly ServiceOption<PullPolicy> Pull = Add<PullPolicy>(new(
@@ -149,7 +150,7 @@ public static class ServiceOptions
         Help = "When nodes pull an image that is not pinned to a digest",
         // Version 0.1 pulls missing images anyway.
         ActiveWhen = policy => policy != PullPolicy.Missing,
-        RequiredFormat = 7,
+        RequiredFormat = Formats.Images,
         RequiredAbility = AgentAbilities.PullPolicies,
     });
 
@@ -163,7 +164,7 @@ public static class ServiceOptions
         Flag = "--docker-socket",
         Help = "What a mount of /var/run/docker.sock gives the tasks",
         ReplacesTasks = true,
-        RequiredFormat = 11,
+        RequiredFormat = Formats.Standalones,
         RequiredAbility = AgentAbilities.TaskSockets,
         ActiveWhen = mode => mode != DockerSocketMode.Cluster,
     });
@@ -176,7 +177,7 @@ public static class ServiceOptions
         Help = "Run privileged containers, on nodes that allow privileged",
         ActiveWhen = isOn => isOn,
         ReplacesTasks = true,
-        RequiredFormat = 12,
+        RequiredFormat = Formats.Teams,
         // Some engines silently ignore the profile.
         Conflict = spec => spec.Template.Container.Profiles?.Seccomp is SeccompMode.Default or SeccompMode.Custom
             ? "label swarmnet.privileged: a privileged container has no seccomp profile: remove one of the two"
@@ -189,7 +190,7 @@ public static class ServiceOptions
             Flag = "--device",
             Help = "Host device, on nodes that allow devices: /dev/fuse or /dev/sdb:/dev/data:r",
             ReplacesTasks = true,
-            RequiredFormat = 12,
+            RequiredFormat = Formats.Teams,
         });
 
     public static readonly ServiceOption<bool> HostPid = Add<bool>(new(
@@ -199,7 +200,7 @@ public static class ServiceOptions
         Help = "PID namespace of the tasks; host needs nodes that allow host-pid",
         ActiveWhen = isHost => isHost,
         ReplacesTasks = true,
-        RequiredFormat = 12,
+        RequiredFormat = Formats.Teams,
     });
 
     public static readonly ServiceOption<string> AppArmorProfile = Add<string>(new(
@@ -209,7 +210,7 @@ public static class ServiceOptions
         Flag = "--apparmor-profile",
         Help = "Name of an AppArmor profile that is loaded on the nodes",
         ReplacesTasks = true,
-        RequiredFormat = 12,
+        RequiredFormat = Formats.Teams,
         Conflict = spec => spec.Template.Container.Profiles?.AppArmor is not null
             ? "label swarmnet.apparmor-profile and ContainerSpec.Privileges.AppArmor are mutually exclusive"
             : null,
@@ -221,7 +222,7 @@ public static class ServiceOptions
         Flag = "--service-account",
         Help = "Service account whose API token each task gets as a file; an empty value removes it",
         ReplacesTasks = true,
-        RequiredFormat = 12,
+        RequiredFormat = Formats.Teams,
     });
 
     // Networking
@@ -239,7 +240,7 @@ public static class ServiceOptions
         Flag = "--publish-not-ready",
         Help = "List tasks in DNS (tasks.NAME, dnsrr) before they are ready",
         ActiveWhen = isOn => isOn,
-        RequiredFormat = 10,
+        RequiredFormat = Formats.Volumes,
         RequiredNetworkAbility = AgentAbilities.PublishNotReady,
     });
 
@@ -286,7 +287,7 @@ public static class ServiceOptions
         Help = "Skip scheduled runs; a run that has started continues",
         JobsOnly = true,
         ActiveWhen = isOn => isOn,
-        RequiredFormat = 14,
+        RequiredFormat = Formats.Pods,
     });
 
     public static readonly ServiceOption<int?> BackoffLimit = Add<int?>(new(

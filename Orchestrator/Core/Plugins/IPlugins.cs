@@ -48,7 +48,7 @@ public sealed record PluginResponse(int Status, ReadOnlyMemory<byte> Body)
 {
     public bool IsSuccess => Status is >= 200 and < 300;
 
-    /// <summary>On failure: the body's <c>message</c>, else the status. One short line without secrets.</summary>
+    /// <summary>On failure: the body's <c>message</c>, else the status. One line without secret settings.</summary>
     public string Error { get; init; } = "";
 }
 

@@ -1,6 +1,7 @@
 using System.Runtime.Versioning;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
+using Orchestrator.Core.Primitives;
 using Orchestrator.Core.Primitives.Archives;
 using Orchestrator.Core.Primitives.Linux;
 

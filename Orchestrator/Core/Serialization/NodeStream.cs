@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using Orchestrator.Core.Primitives.Tunnels;
 
 namespace Orchestrator.Core.Serialization;
 

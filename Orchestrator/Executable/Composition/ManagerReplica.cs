@@ -14,6 +14,7 @@ using Orchestrator.Manager.Problems;
 using Orchestrator.Manager.Sessions;
 using Orchestrator.Manager.Usage.History;
 using Orchestrator.Raft;
+using Orchestrator.Raft.Algorithm;
 using Orchestrator.Raft.Log;
 using Orchestrator.Raft.Transport;
 

@@ -9,7 +9,7 @@ internal static class OptionValues
 {
     private const string UnixScheme = "unix://";
     private const int MaxUnixPath = 107;
-    private const int MetricsPort = 9323;
+    private const int MetricsPort = 9323; // as for Docker's metrics
     private const int HookPort = 9324;
 
     /// <summary>The value that disables a listener.</summary>

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Orchestrator.Core.Primitives.Linux;
 using Orchestrator.Core.Serialization;
+using Orchestrator.Executable.Configuration;
 using Orchestrator.Executable.DaemonHost;
 using Orchestrator.NodeAgent.Gateway.Proxy;
 using Orchestrator.NodeAgent.Gateway.Proxy.Connections;

@@ -24,6 +24,7 @@ internal sealed class ProxyControl(string directory, TimeProvider time)
         SendAsync(Path.Combine(directory, ProxyFiles.Socket(pid)), request, ct);
 
     /// <summary>Receives the services that need a task, until cancelled or until the proxy exits.</summary>
+    /// <returns>at once if the proxy is too old to queue requests</returns>
     public async Task WatchDemandAsync(int pid, Action<ImmutableArray<ServiceId>> received, CancellationToken ct)
     {
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -20,8 +20,15 @@ internal sealed class ReplacedLibraries(TimeProvider time)
         if (_checkedAt is { } last && time.GetElapsedTime(last) < Interval)
             return false;
         _checkedAt = time.GetTimestamp();
-        var maps = ProcFiles.TryRead($"/proc/{pid}/maps").Split('\n');
-        var files = string.Join(' ', In(maps).Select(path => $"{FileStamp.Of(path)}"));
+        string files;
+        try
+        {
+            files = string.Join(' ', In(File.ReadLines($"/proc/{pid}/maps")).Select(path => $"{FileStamp.Of(path)}"));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false; // the process has exited
+        }
         if (files.Length == 0 || files == _handled)
             return false;
         _handled = files;

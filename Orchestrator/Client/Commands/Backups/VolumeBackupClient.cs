@@ -1,18 +1,17 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Commands.Volumes;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Backups;
 
 /// <summary>API calls for backups through restic. An empty volume name selects the cluster state.</summary>
 internal static class VolumeBackupClient
 {
-    private const int FeaturesFormat = 17;
-
     /// <summary>Version 0.3 would ignore the stack, the members and the restore command of a policy.</summary>
     public static async Task RequireBackupFeatureAsync(this ApiClient api, string feature, CancellationToken ct)
     {
-        if (await api.GetFeaturesAsync(ct) is not { Format: >= FeaturesFormat })
+        if (await api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
             throw new CliException(
                 ExitCode.Failed, $"{feature} requires version 0.4, so nothing was sent", null, "Upgrade all managers.");
     }

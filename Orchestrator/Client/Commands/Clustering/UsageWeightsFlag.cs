@@ -10,8 +10,6 @@ internal static class UsageWeightsFlag
 {
     public const string Name = "--usage-weights";
 
-    private const int Format = 15;
-
     public static void Apply(Invocation run, SwarmSpecDto spec)
     {
         if (run.Text(Name) is { } text)
@@ -20,7 +18,7 @@ internal static class UsageWeightsFlag
 
     /// <summary>Versions before 0.3 would store the label and ignore it.</summary>
     public static Task RequireSupportAsync(Invocation run, CancellationToken ct) =>
-        run.Has(Name) ? run.Api.RequireFormatAsync(Format, Name, ct) : Task.CompletedTask;
+        run.Has(Name) ? run.Api.RequireFormatAsync(Formats.Usage, Name, ct) : Task.CompletedTask;
 
     private static string Valid(string text) => UsageOptions.ParseWeights(text).Expected is { } expected
         ? throw new FormatException($"expected {expected}")

@@ -1,18 +1,18 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Plugins;
 
 internal static class PluginClient
 {
     private const string Collection = "swarmnet/v1/plugins";
-    private const int PluginsFormat = 16;
 
     public static ArgumentKind Kind { get; } = new("plugin", async (api, ct) =>
         (await api.ListPluginsAsync(ct)).Select(plugin => plugin.Name));
 
     public static Task RequirePluginsAsync(this ApiClient api, CancellationToken ct) =>
-        api.RequireFormatAsync(PluginsFormat, "plugins", ct);
+        api.RequireFormatAsync(Formats.Plugins, "plugins", ct);
 
     public static Task<IReadOnlyList<ClusterPluginDto>> ListPluginsAsync(this ApiClient api, CancellationToken ct) =>
         api.GetAsync($"/{Collection}", () => PluginJson.Wire.IReadOnlyListClusterPluginDto, ct);

@@ -2,6 +2,7 @@ using System.Globalization;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Convergence;
 using Orchestrator.Client.Rendering;
+using Orchestrator.Client.Syntax;
 
 namespace Orchestrator.Client.Commands.Scheduling;
 

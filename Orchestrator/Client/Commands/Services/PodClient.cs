@@ -7,25 +7,23 @@ namespace Orchestrator.Client.Commands.Services;
 /// <summary>Versions before 0.3 ignore the fields and parameters of pods, so the client checks first.</summary>
 internal static class PodClient
 {
-    private const int PodsFormat = 14;
-
     /// <summary>Sends no request for a spec that uses no pod feature.</summary>
     public static Task RequirePodsAsync(this ApiClient api, ServiceSpecDto spec, CancellationToken ct) =>
         (NewestOptionOf(spec), FeatureOf(spec.TaskTemplate)) switch
         {
-            (null or { RequiredFormat: PodsFormat }, { } feature) => api.RequirePodsAsync(feature, ct),
+            (null or { RequiredFormat: Formats.Pods }, { } feature) => api.RequirePodsAsync(feature, ct),
             ({ } option, _) => api.RequireFormatAsync(option.RequiredFormat, option.Flag, ct),
             _ => Task.CompletedTask,
         };
 
     public static Task RequirePodsAsync(this ApiClient api, string feature, CancellationToken ct) =>
-        api.RequireFormatAsync(PodsFormat, feature, ct);
+        api.RequireFormatAsync(Formats.Pods, feature, ct);
 
     /// <param name="format">the Raft log format version that introduced the feature; at least 14</param>
     public static async Task RequireFormatAsync(this ApiClient api, int format, string feature, CancellationToken ct)
     {
         var features = await api.GetFeaturesAsync(ct);
-        if (Math.Max(features.Format, features.Pods ? PodsFormat : 0) < format)
+        if (Math.Max(features.Format, features.Pods ? Formats.Pods : 0) < format)
             throw new CliException(
                 ExitCode.Failed, $"the daemon does not support {feature}", null, "Upgrade swarmnet on all managers.");
     }
@@ -51,7 +49,7 @@ internal static class PodClient
     };
 
     private static ServiceOption? NewestOptionOf(ServiceSpecDto spec) => ServiceOptions.All.Where(option =>
-        option.RequiredFormat >= PodsFormat && spec.Labels?.GetValueOrDefault(option.Label) is { } text
+        option.RequiredFormat >= Formats.Pods && spec.Labels?.GetValueOrDefault(option.Label) is { } text
         && option.IsActive(text)).MaxBy(option => option.RequiredFormat);
 
     private static bool HasVariable(IReadOnlyList<INamedFile>? files) =>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Transport;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -11,7 +12,7 @@ internal static class DeploymentClient
     public const string DeployParameter = "deploy";
 
     /// <summary>The first Raft log format version that stores deployments.</summary>
-    private const int DeploymentFormat = 18;
+    private const int DeploymentFormat = Formats.Version05;
 
     /// <summary>The Raft index for a deployment's conflict check. Call this before reading the stack.</summary>
     /// <returns>the <see cref="DeploymentDto.Basis"/>; null while a manager is older than version 0.5</returns>

@@ -1,5 +1,6 @@
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Stacks;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Stacks;
 
@@ -9,15 +10,13 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 internal static class LegacyAliases
 {
-    private const int LiveAliasesFormat = 17;
-
     public static async Task<StackPlan> OmitAsync(
         Invocation run, StackPlan plan, StackState state, CancellationToken ct)
     {
         var stored = state.Services.ToDictionary(service => service.Spec.Name ?? "", StringComparer.Ordinal);
         var added = plan.Services.Select(item => Added(item, stored.GetValueOrDefault(item.Spec.Name!))).ToList();
         if (added.TrueForAll(aliases => aliases.Length == 0)
-            || (await run.Api.GetFeaturesAsync(ct)).ClusterFormat >= LiveAliasesFormat)
+            || (await run.Api.GetFeaturesAsync(ct)).ClusterFormat >= Formats.DataSafety)
             return plan;
         run.Error.WriteLine("Warning: these names from container_name and links are not added to DNS, because an older "
             + $"manager would replace tasks for them: {string.Join(", ", added.SelectMany(aliases => aliases))}. "

@@ -12,7 +12,6 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// </summary>
 internal static class LegacyDeployment
 {
-    private const int OnDeleteFormat = 17;
     private const string Networks = "TaskTemplate.Networks";
     private const string Secrets = "TaskTemplate.ContainerSpec.Secrets";
     private const string Configs = "TaskTemplate.ContainerSpec.Configs";
@@ -22,7 +21,7 @@ internal static class LegacyDeployment
         StackPreview.MapServicesAsync(space.Plan, space.Steps, async step =>
         {
             if (step.Wanted.Labels?.ContainsKey(RolloutLabels.OnDelete) == true)
-                await space.Existing.Api.RequireFormatAsync(OnDeleteFormat, "the update strategy OnDelete", ct);
+                await space.Existing.Api.RequireFormatAsync(Formats.DataSafety, "the update strategy OnDelete", ct);
             // These managers would promote the canary.
             if (step.Wanted.Labels?.ContainsKey(ServiceOptions.UpdateCanary.Label) == true)
                 step = step with { Resumes = false };

@@ -9,8 +9,6 @@ namespace Orchestrator.Client.Commands.Stacks;
 /// <summary>Compares a plan with the cluster and resolves its images. Nothing is changed.</summary>
 internal static class StackPreview
 {
-    private const int PullSecretsFormat = 17;
-
     /// <exception cref="CliException">the files conflict with objects that the stack does not own</exception>
     public static async Task<NamespaceStep> MakeAsync(Invocation run, StackPlan plan, bool prunes, CancellationToken ct)
     {
@@ -42,7 +40,7 @@ internal static class StackPreview
         await BackupConflicts.CheckAsync(run, plan, state, steps, ct);
         // Versions before 0.4 ignore the label.
         if (plan.Services.Any(service => service.Spec.Labels?.ContainsKey(WorkloadLabels.PullSecrets) == true)
-            && await run.Api.GetFeaturesAsync(ct) is not { Format: >= PullSecretsFormat })
+            && await run.Api.GetFeaturesAsync(ct) is not { Format: >= Formats.DataSafety })
             run.Error.WriteLine("Warning: imagePullSecrets take effect only when the managers are upgraded. Until "
                 + "then, deploy through an upgraded manager, or with --with-registry-auth.");
         return await MapServicesAsync(plan, steps, step => StackImages.ChooseAsync(run, step, ct));

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orchestrator.Client.Commands.Nodes;
+using Orchestrator.Client.Commands.Scheduling;
 using Orchestrator.Client.Commands.Services;
 using Orchestrator.Client.Rendering;
 

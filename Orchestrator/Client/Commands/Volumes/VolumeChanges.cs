@@ -118,7 +118,7 @@ internal static class VolumeChanges
             .Select(copy => copy.Id).ToHashSet();
         if (targets.Count == 0 && run.IsOn("--force"))
             return;
-        // Versions before 0.3 have no incomplete copies.
+        // Versions before 0.3 have no incomplete copies, and would ignore the selection.
         if (targets.Count == 0 && incomplete is not null)
             throw new CliException(
                 ExitCode.Failed, $"volume {name} has no incomplete copy {incomplete}", null, "See swarmnet volume ls.");

@@ -1,12 +1,10 @@
 using Orchestrator.Client.Commands.Services;
+using Orchestrator.Core.Names;
 
 namespace Orchestrator.Client.Commands.Webhooks;
 
 internal static class EventWebhookCreate
 {
-    private const int TargetsFormat = 16;
-    private const int HeartbeatFormat = 18;
-
     public static CliCommand Build() => new(
         "webhook create", "Create a webhook that receives cluster events.", RunAsync)
     {
@@ -56,10 +54,10 @@ internal static class EventWebhookCreate
             Heartbeat = run.Parse("--heartbeat", DurationSyntax.ParseNanoseconds),
         };
         if (request.Heartbeat is not null)
-            await run.Api.RequireFormatAsync(HeartbeatFormat, "heartbeats", ct);
+            await run.Api.RequireFormatAsync(Formats.Version05, "heartbeats", ct);
         if (request.Payload == "slack" || request.Nats is not null
             || url.ToLowerInvariant().Split("://")[0] is "nats" or "tls" or "plugin")
-            await run.Api.RequireFormatAsync(TargetsFormat, "webhooks for NATS, Slack and plugins", ct);
+            await run.Api.RequireFormatAsync(Formats.Plugins, "webhooks for NATS, Slack and plugins", ct);
         var response = await run.Api.CreateEventWebhookAsync(request, ct);
         if (response.Secret is null)
         {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Orchestrator.Client.Stacks.Planning;
 
 namespace Orchestrator.Client.Kubernetes.Translation;
 

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Orchestrator.Client.Stacks.Reading;
 

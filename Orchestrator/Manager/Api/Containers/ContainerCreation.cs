@@ -4,6 +4,7 @@ using Orchestrator.Contracts;
 using Orchestrator.Control.Containers;
 using Orchestrator.Control.Store;
 using Orchestrator.Control.Volumes;
+using Orchestrator.Core.Names;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Engines;
 using Orchestrator.Manager.Api.Http;

@@ -6,6 +6,7 @@ using Orchestrator.Control.Images;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
 using Orchestrator.Core.Images;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Transport;
 using Orchestrator.Manager.Api.Audit;
 using Orchestrator.Manager.Api.Common;

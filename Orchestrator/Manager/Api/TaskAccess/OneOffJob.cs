@@ -1,6 +1,7 @@
 using Orchestrator.Control.Jobs;
 using Orchestrator.Control.Store;
 using Orchestrator.Core.Access;
+using Orchestrator.Core.Names;
 using Orchestrator.Core.Primitives.Templates;
 using Orchestrator.Manager.Api.Common;
 using Orchestrator.Manager.Api.Services;

@@ -1,3 +1,5 @@
+using Orchestrator.Core.Primitives.Tunnels;
+
 namespace Orchestrator.NodeAgent.Backups.Restic;
 
 /// <summary>Limits the size of each line or JSON value of restic's output, which the repository controls.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Orchestrator.NodeAgent.Runtime.Processes;
 
 namespace Orchestrator.NodeAgent.Networks.HelperProcess;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Orchestrator.NodeAgent.Networks.Routing;
 
 namespace Orchestrator.NodeAgent.Networks.Policies;
 

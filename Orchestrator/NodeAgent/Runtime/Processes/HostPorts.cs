@@ -1,4 +1,5 @@
 using System.Net;
+using Orchestrator.NodeAgent.Runtime.Docker;
 
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 

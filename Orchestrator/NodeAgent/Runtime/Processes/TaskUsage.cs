@@ -1,3 +1,5 @@
+using Orchestrator.NodeAgent.Runtime.Usage;
+
 namespace Orchestrator.NodeAgent.Runtime.Processes;
 
 /// <summary>Reads a task's resource usage from its cgroups, or else sums it over its processes.</summary>

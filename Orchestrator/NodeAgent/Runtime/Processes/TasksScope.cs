@@ -44,10 +44,9 @@ internal static class TasksScope
         return group;
     }
 
-    private static bool HasKeeper(string group) =>
-        ProcFiles.TryRead($"{group}/{Keeper}/cgroup.procs").Length > 0;
+    private static bool HasKeeper(string group) => ProcFiles.TryRead($"{group}/{Keeper}/cgroup.procs").Length > 0;
 
-    /// <summary>Starts the placeholder process, which outlives the daemon.</summary>
+    /// <summary>Starts the keeper process, which outlives the daemon.</summary>
     private static bool TryStart(string program, string group)
     {
         try

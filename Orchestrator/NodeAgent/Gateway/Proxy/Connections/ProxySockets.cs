@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Orchestrator.Core.Transport;
 
 namespace Orchestrator.NodeAgent.Gateway.Proxy.Connections;
 

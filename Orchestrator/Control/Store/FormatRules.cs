@@ -1,0 +1,172 @@
+using Orchestrator.Core.Names;
+
+namespace Orchestrator.Control.Store;
+
+/// <summary>
+/// The storage format that a transaction needs. During an upgrade, managers write only what the oldest one can read.
+/// Newer formats are rejected until the state's <see cref="StateSnapshot.Level"/> has risen. Pure.
+/// </summary>
+public static class FormatRules
+{
+    /// <summary>The lowest format that can represent the whole transaction.</summary>
+    public static int Of(Transaction transaction)
+    {
+        var format = Math.Max(transaction.Format, Formats.Lowest);
+        foreach (var change in transaction.Changes)
+            format = Math.Max(
+                change.Value is INamespaced { Namespace.Length: > 0 } ? Math.Max(format, Formats.Teams) : format,
+                StoredKinds.Of(change.Table).RequiredFormat(change.Value));
+        return format;
+    }
+
+    /// <summary>While a manager runs version 0.4 or earlier, the reason is stored only in the message.</summary>
+    internal static UpdateStatus ToStore(UpdateStatus status, int level) =>
+        level < Formats.Version05 ? status.WithMessage(status.Message) : status;
+
+    /// <inheritdoc cref="ToStore(UpdateStatus, int)"/>
+    internal static Node ToStore(Node node, int level) =>
+        level < Formats.Version05 ? node with { Status = node.Status with { StoredConditions = null } } : node;
+
+    // Each rule below tests the newest format first.
+
+    internal static int OfCluster(Cluster cluster) => cluster switch
+    {
+        { Forks.IsEmpty: false } => Formats.Version05,
+        { HostAccessIgnoredUntil: not null } => Formats.DataSafety,
+        { Spec.PrometheusCredentials.Length: > 0 } => Formats.Usage,
+        { Spec.Strategy: SchedulingStrategy.Usage } => Formats.Usage,
+        { Rotation: not null } or { Successions.IsEmpty: false } or { TagKey.Length: > 0 } => Formats.Teams,
+        { UnlockKey.Length: > 0 } or { Spec: { AutoLock: true } or { ForceRotate: not 0 } } => Formats.Teams,
+        { LastNetwork: not 0 } or { Spec.AddressPools.IsEmpty: false } => Formats.Networks,
+        { Spec: { SubnetSize: not Defaults.SubnetSize } or { DataPort: not Defaults.DataPort } } => Formats.Networks,
+        _ => Formats.Lowest,
+    };
+
+    internal static int OfNode(Node node) => node switch
+    {
+        { Status.StoredConditions: not null } or { CloneAddress.Length: > 0 } => Formats.Version05,
+        { Description.Networking.FailingRoutes.IsEmpty: false } => Formats.Version05,
+        { Description.Networking.SilentPeers.IsEmpty: false } => Formats.Version05,
+        { Description.Volumes: { } all } when all.Volumes.Any(
+            vol => vol.Identity is { Successor: not null } or { Fork: not null }) => Formats.Version05,
+        { Description.Volumes: { } listed } when listed.Volumes.Any(found => found.Identity is not null) => Formats.DataSafety,
+        { Description.Volumes: { IsFromBackup: true } or { FormerNodeIds.IsEmpty: false } } => Formats.DataSafety,
+        { Description.Networking.ProxyError.Length: > 0 } => Formats.Gateway,
+        { Tls: not null } => Formats.Teams,
+        { Description.Networking: { Routes.IsEmpty: false } or { SupportsExtraSubnets: true } } => Formats.Volumes,
+        { Description.Volumes: not null } or { Status.IsDataPathDown: true } => Formats.Volumes,
+        { Description.Abilities: not AgentAbilities.None } => Formats.Images,
+        { Number: not 0 } or { Description.Networking: not null } => Formats.Networks,
+        _ => Formats.Lowest,
+    };
+
+    internal static int OfNetwork(SwarmNetwork network) =>
+        !network.SharedWith.IsEmpty ? Formats.Teams : network.ExtraSubnets.IsEmpty ? Formats.Networks : Formats.Volumes;
+
+    internal static int OfNamespace(ClusterNamespace space) => space.Queue is null ? Formats.Teams : Formats.Usage;
+
+    internal static int OfVolume(Volume volume) => volume switch
+    {
+        { IsTombstone: true } => Formats.Version05,
+        { Hold: { MaxDowntime: not null } or { IsBroken: true } } or { StoredGeneration: > 0 } => Formats.DataSafety,
+        { Hold.IsLoading: true } => Formats.DataSafety,
+        { Hold: not null } or { IsIncomplete: true } or { Origin.Length: > 0 } => Formats.Pods,
+        _ => Formats.Volumes,
+    };
+
+    internal static int OfPlacement(PlacementRecord row) => row.Home is null ? Formats.Volumes : Formats.DataSafety;
+
+    internal static int OfBackupPolicy(BackupPolicy policy) => policy switch
+    {
+        { Checks.IsEmpty: false } => Formats.Version05,
+        { Stack.Length: > 0 } or { IsAdopted: true } => Formats.DataSafety,
+        { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
+        _ => Formats.Pods,
+    };
+
+    internal static int OfBackupRun(BackupRun run) => run switch
+    {
+        { CopiesFiles: true } or { UsesScratchService: true } or { FailedIn: not null } => Formats.Version05,
+        { Removed.IsEmpty: false } or { Note.Length: > 0 } or { IsCancelled: true } => Formats.Version05,
+        { Member: not null } or { LoadsNewCopy: true } => Formats.DataSafety,
+        { Settings: { DumpsOneMember: true } or { RestoreCommand.IsEmpty: false } } => Formats.DataSafety,
+        { Group.Length: > 0 } or { AcceptsData: true } or { IsAlone: true } => Formats.DataSafety,
+        { ForbiddenVolumes.IsEmpty: false } or { IsOnNetworkStorage: true } => Formats.DataSafety,
+        _ => Formats.Pods,
+    };
+
+    internal static int OfFile(TaskFile file) =>
+        file.Driver is not null ? Formats.Plugins : TemplatedFiles.HasPodFields(file) ? Formats.Pods : Formats.Secrets;
+
+    internal static int OfGateway(GatewaySettings settings) => settings.Placement is null ? Formats.Gateway : Formats.DataSafety;
+
+    internal static int OfIdentityProvider(IdentityProvider provider) => provider.AddsOfflineScope ? Formats.Version05 : Formats.Teams;
+
+    internal static int OfHook(Hook hook) => hook switch
+    {
+        { Heartbeat: not null } => Formats.Version05,
+        { Target: not HookTarget.Http } => Formats.Plugins,
+        _ => Formats.Hooks,
+    };
+
+    internal static int OfContainer(AttachedContainer container) => container.Names.IsEmpty ? Formats.Networks : Formats.Volumes;
+
+    internal static int OfService(Service service) => Math.Max(OfSpec(service.Spec), service switch
+    {
+        { UpdateStatus: { StoredReason: not UpdateReason.None } or { StoredWait.Length: > 0 } } => Formats.Version05,
+        { AwaitedTasks.IsEmpty: false } or { ManualMaintenance.IsEmpty: false } => Formats.Version05,
+        { PendingRoutes.IsEmpty: false } or { FormerRoutes: not null } => Formats.Version05,
+        { PrimaryAddresses.IsEmpty: false } => Formats.DataSafety,
+        { UpdateStatus: { From: not null } or { Slots: not 0 } } or { Job: not null } => Formats.Lifecycle,
+        { PreviousRegistryAuth.Length: > 0 } => Formats.Images,
+        { VirtualAddresses.IsEmpty: false } or { IngressPorts.IsEmpty: false } => Formats.Networks,
+        _ => Formats.Lowest,
+    });
+
+    internal static int OfRevision(ServiceRevision revision) => Math.Max(OfSpec(revision.Spec), revision switch
+    {
+        { DeferredStop: not null } => Formats.Version05,
+        { FormerNodes.IsEmpty: false } => Formats.DataSafety,
+        { MadeBy.Length: > 0 } => Formats.Hooks,
+        _ => Formats.Lowest,
+    });
+
+    internal static int OfStackRevision(StackRevision revision) =>
+        revision.Deployment is null && revision.BuiltImages.IsEmpty
+        && revision.Services.All(service => service.RolledBackImage is null)
+            ? Formats.DataSafety
+            : Formats.Version05;
+
+    internal static int OfTask(ServiceTask task) => task switch
+    {
+        { Status: { StoredDetails: not null } or { StoredTrial: not TrialHolder.None } } => Formats.Version05,
+        { Status: { HasUnappliedUploads: true } or { AwaitsLongRequest: true } } => Formats.Version05,
+        { Eviction.StoredCause: not StopCause.Unknown } or { Status.OutOfMemoryAt: not null } => Formats.Version05,
+        { Status.Suspension.WasKilled: true } => Formats.Version05,
+        { StartsAfter: not null } or { IsIsolated: true } => Formats.DataSafety,
+        { Status.IsPrimary: true } or { PromotionIndex: > 0 } => Formats.DataSafety,
+        { Suspension: not null } or { Status: { Suspension: not null } or { Restarts: > 0 } } => Formats.DataSafety,
+        { Status: { ImageVolumes.IsEmpty: false } or { IsRestarting: true } } => Formats.DataSafety,
+        { Nomination: not null } => Formats.Usage,
+        { Status.Containers.IsEmpty: false } or { Restart.IsFirstStart: true } => Formats.Pods,
+        { Status.Detected: not null } => Formats.Gateway,
+        { RunningSince: not null } or { OnlyNode: not null } or { Run: not 0 } => Formats.Lifecycle,
+        { Eviction.Drains: true } or { Restart: { UpdateFailedAt: not null } or { Failed: not 0 } } => Formats.Lifecycle,
+        { Status.Notice.Length: > 0 } => Formats.Images,
+        { Addresses.IsEmpty: false } => Formats.Networks,
+        _ => Formats.Lowest,
+    };
+
+    private static int OfSpec(ServiceSpec spec) => spec switch
+    {
+        { HasAutomaticOrder: true } => Formats.DataSafety,
+        _ when spec.Template.HasUploads() => Formats.DataSafety,
+        _ when PodFeatures.FirstOf(spec.Template) is not null => Formats.Pods,
+        { Namespace.Length: > 0 } => Formats.Teams,
+        { Restrictions: not HostRestrictions.None } or { Template.Container.Profiles: not null } => Formats.Teams,
+        { MatchesEitherDay: true } or { Template.Container.NoNewPrivileges: true } => Formats.Volumes,
+        { Template.Container.NamesFiles: true } => Formats.Secrets,
+        { Template.Networks.IsEmpty: false } => Formats.Networks,
+        _ => Formats.Lowest,
+    };
+}

@@ -1,0 +1,61 @@
+namespace Orchestrator.Core.Names;
+
+/// <summary>
+/// The names of the storage formats. Version 0.1 wrote up to format 4, 0.2 up to 9, 0.3 up to 16, and 0.4 up to 17.
+/// </summary>
+public static class Formats
+{
+    /// <summary>The format of the first release, which all managers support.</summary>
+    public const int Lowest = 4;
+
+    /// <summary>Networks, and objects with addresses on them.</summary>
+    public const int Networks = 5;
+
+    /// <summary>Leaders mark updates as completed. An older leader would leave them "updating" forever.</summary>
+    public const int UpdateProgress = 6;
+
+    /// <summary>Rollback credentials, task notices, and agent abilities.</summary>
+    public const int Images = 7;
+
+    /// <summary>Task start times, update failures, rollback targets, global services, and jobs.</summary>
+    public const int Lifecycle = 8;
+
+    /// <summary>Secrets and configs, and services that reference them.</summary>
+    public const int Secrets = 9;
+
+    /// <summary>From this format on, all managers store the same events.</summary>
+    public const int Events = Secrets;
+
+    /// <summary>Event webhooks, deploy webhooks, and revisions created by a webhook.</summary>
+    public const int Hooks = Secrets;
+
+    /// <summary>Volumes, and the other records that version 0.3 added.</summary>
+    public const int Volumes = 10;
+
+    /// <summary>Standalone containers, and volumes that wait for their first one.</summary>
+    public const int Standalones = 11;
+
+    /// <summary>An older manager would resolve a pushed tag in a registry.</summary>
+    public const int PushedImages = Standalones;
+
+    /// <summary>Users, roles, namespaces, the security context, CA rotation and autolock.</summary>
+    public const int Teams = 12;
+
+    /// <summary>Domains, certificates, the mesh and network policies.</summary>
+    public const int Gateway = 13;
+
+    /// <summary>Pods, service names, and the moves and backups of volumes.</summary>
+    public const int Pods = 14;
+
+    /// <summary>Autoscaling, placement by usage, evictions under memory pressure, and queues.</summary>
+    public const int Usage = 15;
+
+    /// <summary>Plugins, secret drivers, and webhooks for NATS and Slack.</summary>
+    public const int Plugins = 16;
+
+    /// <summary>The records that version 0.4 added to keep data and availability through operations.</summary>
+    public const int DataSafety = 17;
+
+    /// <summary>The fields that version 0.5 added.</summary>
+    public const int Version05 = 18;
+}
